@@ -164,6 +164,31 @@ export async function writeToGroup<Reply extends { readonly kind: string }>(
 }
 
 /**
+ * Runs a write that makes messages available to one group. A sleeping push consumer may have no alarm, so its wake-up is
+ * stored first. That also creates its group, unless the tenant has reached its topic limit.
+ */
+export async function announceToGroup<Reply>(
+  context: StreamsContext,
+  groupName: GroupName,
+  write: () => Promise<Reply>,
+): Promise<Reply | NoSuchGroup> {
+  if (!context.hasPushConsumer(groupName)) return await write();
+  return (await context.announced(groupName.topic, write)) ?? { kind: "no_such_group" };
+}
+
+/**
+ * Whether a list has found no group although this Worker declares it. Such a group is stored only with its first
+ * message, so its lists are empty until then.
+ */
+export function isOnlyDeclared(
+  context: StreamsContext,
+  groupName: GroupName,
+  { kind }: { readonly kind: string },
+): boolean {
+  return kind === "no_such_group" && context.hasPushConsumer(groupName);
+}
+
+/**
  * Notifies the monitor of a change in the store. A failed notification is retried after the response, because the
  * change itself has succeeded.
  */

@@ -6,8 +6,8 @@
  *
  * Invariants:
  * 1. The check reports "idle" only if a fetch would find nothing. An idle group gets work only from a new stream entry,
- *    a delayed message or new settings, and the check reads all three. It therefore depends neither on the monitor nor
- *    on the version of the Worker that writes.
+ *    a delayed message, new settings or the end of a pause, and the check reads all four. It therefore depends neither
+ *    on the monitor nor on the version of the Worker that writes.
  * 2. A consumer counts as alive until its idle period ends. It holds no message, and receiving one ends that period.
  */
 import { type Attempts, attemptRead } from "../../shared/kernel/attempts.ts";

@@ -9,6 +9,7 @@ export interface MessagePosition {
 }
 
 const MESSAGE_ID = /^(\d{1,15}-\d{1,15})-(\d{1,2})$/;
+export const DELAYED_ID: RegExp = /^delayed-(\d{1,15})-(\d{1,2})$/;
 
 export function messageId({ partition, streamId }: MessagePosition): string {
   return `${streamId}-${partition}`;
@@ -29,4 +30,11 @@ export function parseProducedAt(streamId: string): number {
 export function toDelayedJson({ partition, streamId }: MessagePosition) {
   const [dueMs, number] = streamId.split("-");
   return { id: `delayed-${number}-${partition}`, partition, deliverAt: Number(dueMs) };
+}
+
+/** Finds where `delay.lua` stored a delayed message. Returns null for an id that `toDelayedJson` cannot have produced. */
+export function parseDelayedId(id: string): { partition: number; storedId: string } | null {
+  const [, number, partition] = DELAYED_ID.exec(id) ?? [];
+  if (number === undefined) return null;
+  return { partition: Number(partition), storedId: `${number.padStart(15, "0")}-${partition}` };
 }

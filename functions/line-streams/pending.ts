@@ -12,6 +12,7 @@ import { defineScript } from "../../shared/redis/script.ts";
 import {
   type GroupName,
   getTopicKeys,
+  isOnlyDeclared,
   type NoSuchGroup,
   type StreamsContext,
   withGroup,
@@ -57,7 +58,7 @@ export async function readPending(
 ): Promise<PendingPage> {
   const keys = getTopicKeys(context, topic);
   const { group: groupKey, held } = keys.group(name);
-  return await attemptRead(context.attempts, (timeoutMs) =>
+  const page = await attemptRead(context.attempts, (timeoutMs) =>
     withGroup(
       context,
       topic,
@@ -92,6 +93,8 @@ export async function readPending(
       },
     ),
   );
+  const isEmpty = after === null && isOnlyDeclared(context, { topic, group: name }, page);
+  return isEmpty ? { kind: "pending", pending: [], cursor: null } : page;
 }
 
 function decodePending(

@@ -7,6 +7,7 @@ export type { BloomSstableApi, StoresApi } from "./patterns/bloom-sstable.ts";
 export type { CacheAsideApi } from "./patterns/cache-aside.ts";
 export type { ClearApi } from "./patterns/clear-keys.ts";
 export type { DestroyApi } from "./patterns/destroy-store.ts";
+export type { ManageGroupApi, ManageTopicApi } from "./patterns/manage-topic.ts";
 export type { RateLimitingApi } from "./patterns/rate-limiting.ts";
 export type { SessionStoreApi } from "./patterns/session-store.ts";
 export type { Read } from "./patterns/value-codec.ts";

@@ -64,6 +64,8 @@ export interface FetchedBatch {
   readonly isDrained: boolean;
   /** Whether the group seems to have messages besides those that this consumer is handling. */
   readonly leavesMessages: boolean;
+  /** Whether the group is paused, so that an empty batch says nothing about its backlog. */
+  readonly isPaused?: boolean | undefined;
 }
 
 export interface FetcherHost extends DefinitionHost {
@@ -202,6 +204,7 @@ export class MessageFetcher {
       dueInMs: result.dueInMs === 0 ? blockedMs : (result.dueInMs ?? Infinity),
       isDrained: result.isDrained === true && result.dueInMs !== 0,
       leavesMessages: isBacklog || hasDelayed || admitted.length < result.messages.length,
+      isPaused: result.isPaused,
     };
   }
 

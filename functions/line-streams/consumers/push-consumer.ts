@@ -74,7 +74,11 @@ export class PushConsumer {
   /** How many messages the last fetch returned. */
   #batchSize = 0;
   /** Set while the last fetch is known to have drained the group. */
-  #drainedState: { readonly fetchedAtMs: number; readonly dueAtMs: number } | null = null;
+  #drainedState: {
+    readonly fetchedAtMs: number;
+    readonly dueAtMs: number;
+    readonly hasMessages: boolean;
+  } | null = null;
   /** Resumes a run that is waiting. */
   #resume = () => {};
   /** Requests that wait for the next alarm. */
@@ -233,9 +237,9 @@ export class PushConsumer {
       return [];
     }
     if (holdsNoMessages && !this.#shouldFetch && this.#drainedState !== null) {
-      const { dueAtMs, fetchedAtMs } = this.#drainedState;
+      const { dueAtMs, fetchedAtMs, hasMessages } = this.#drainedState;
       const untilMs = Math.min(dueAtMs, this.#state.announcedUntilMs(fetchedAtMs));
-      await this.#endRun({ untilMs, failures: 0, hasMessages: dueAtMs < Infinity });
+      await this.#endRun({ untilMs, failures: 0, hasMessages });
       return [];
     }
     const mayFetch = !isPaused && this.#isolation.allowsFetch;
@@ -266,8 +270,9 @@ export class PushConsumer {
       this.#shouldFetch ||= hasMore;
       this.#batchSize = messages.length;
       const dueAtMs = clock() + dueInMs;
+      const hasMessages = dueAtMs < Infinity || batch.isPaused === true;
       if (isDrained || (messages.length === 0 && holdsNoMessages))
-        this.#drainedState = { fetchedAtMs, dueAtMs };
+        this.#drainedState = { fetchedAtMs, dueAtMs, hasMessages };
       if (dueAtMs < Infinity) await wakeBy(storage, dueAtMs);
       return messages;
     } catch (error) {

@@ -170,7 +170,7 @@ export const reject = defineProblems({
     status: 400,
     title: "Bad cursor",
     detail:
-      "Send the cursor exactly as you received it, or omit it to start at the first page. A cursor becomes invalid when its group or topic is deleted, even if that is recreated.",
+      "Send the cursor exactly as you received it, to the same list and with the same key, or omit it to start at the first page. A cursor becomes invalid when its group or topic is deleted, even if that is recreated.",
     errors: [{ at: "query.cursor", message: "is not a cursor of this group" }],
   },
 });

@@ -15,12 +15,12 @@ export interface Cursor extends MessagePosition {
   readonly group: string | null;
 }
 
-/** The group whose messages are listed. For delayed messages, the topic takes its place. */
-type Owner = Pick<Group, "revision">;
+/** The group whose messages are listed. A topic or a search can take its place. */
+export type CursorOwner = Pick<Group, "revision">;
 
 const CURSOR = /^(\d{1,2})\.(\d{1,15}-\d{1,15})(?:\.([A-Za-z0-9_-]{8}))?$/;
 
-export function encodeCursor({ partition, streamId }: MessagePosition, group: Owner): string {
+export function encodeCursor({ partition, streamId }: MessagePosition, group: CursorOwner): string {
   return `${partition}.${streamId}.${revisionPrefix(group)}`;
 }
 
@@ -33,10 +33,10 @@ export function decodeCursor(text: string): Cursor | null {
 }
 
 /** Whether the cursor belongs to this group rather than an earlier group with the same name. */
-export function isCursorOf({ group }: Cursor, current: Owner): boolean {
+export function isCursorOf({ group }: Cursor, current: CursorOwner): boolean {
   return group === null || group === revisionPrefix(current);
 }
 
-function revisionPrefix({ revision }: Owner): string {
+function revisionPrefix({ revision }: CursorOwner): string {
   return revision.slice(0, 8);
 }

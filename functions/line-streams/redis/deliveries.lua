@@ -1,7 +1,7 @@
 #!lua flags=allow-key-locking
 -- Fragment: the stored forms of a message and of its latest delivery. keys.ts describes a partition's three keys.
 --
--- Defines: NO_NONCE, decode_delivery, decode_message, encode_delivery, list_pending, remove_pending
+-- Defines: NO_NONCE, decode_delivery, decode_message, encode_delivery, list_pending, remove_pending, set_due
 
 -- Takes the place of the nonce when no receipt is valid.
 local NO_NONCE = '-'
@@ -30,6 +30,15 @@ local function list_pending(partition, group_name, limit, ...)
     ids[n] = entry[1]
   end
   return ids
+end
+
+local function set_due(partition, ids, due_ms)
+  local dues = {}
+  for _, id in ipairs(ids) do
+    dues[#dues + 1] = due_ms
+    dues[#dues + 1] = id
+  end
+  redis.call('ZADD', partition.due_key, unpack(dues))
 end
 
 -- Removes messages from the group's pending ones, along with their deliveries and stored errors.
