@@ -12,6 +12,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
+import { certificateEnv } from "../../stack/dependencies/ca-certificates.ts";
 import { exitWithThisProcess } from "../../stack/supervisor/processes/exit-with-parent.ts";
 import {
   findPidsByEnv,
@@ -43,7 +44,7 @@ export async function runCommand(command: Command): Promise<number> {
   const { program, args, env, stopped, log, onOutput } = command;
   const run = randomUUID();
   const child = spawn(program, args, {
-    env: { ...env, [RUN_VARIABLE]: run },
+    env: { ...env, ...certificateEnv(env), [RUN_VARIABLE]: run },
     stdio: ["inherit", onOutput ? "pipe" : "inherit", "inherit"],
     detached: true,
   });

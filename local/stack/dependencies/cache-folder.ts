@@ -8,6 +8,7 @@
  * | `code/<hash>/` | the code of one build, with links to its parts |
  * | `<hash>/` | a complete installation by an earlier version of the package, 410 MB |
  * | `redis-server/` | the distribution's Redis, for a user without root (`unpack-redis.ts`) |
+ * | `ca-certificates.pem` | Node's CA certificates, on a system without any (`ca-certificates.ts`) |
  * | `bin/` | binaries that a command has built (k6) |
  */
 import { existsSync, readdirSync, renameSync, rmSync, statSync, utimesSync } from "node:fs";
