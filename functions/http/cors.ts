@@ -31,6 +31,7 @@ const REQUEST_HEADERS = [
   "Kv-Content-Type",
   "Kv-Fence",
   "Kv-Session",
+  "Kv-Tenant",
 ].join(", ");
 
 /** The response headers that a script may read in addition to the CORS-safelisted ones. */

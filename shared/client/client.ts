@@ -3,6 +3,8 @@
  * Creates the client of a deployed service: the library's methods over HTTP, and `request` for every operation.
  */
 
+import { PLAIN_NAME, PLAIN_NAME_RULE } from "../kernel/name-rule.ts";
+import { warnOnce } from "../kernel/warnings.ts";
 import type { Fetch } from "./abortable.ts";
 import { call } from "./call.ts";
 import type { TypedCall } from "./call-types.ts";
@@ -23,6 +25,14 @@ export interface ClientOptions {
   readonly url: string | undefined;
   /** An API key of the service. Omit it in a browser that has only its session cookie. */
   readonly key?: string | undefined;
+  /**
+   * The tenant to act in. Default: that of the API key. Any other needs a key that lists the scope `operator`, or calls
+   * fail with 403. An invalid name throws, and `undefined` logs a warning.
+   *
+   * Routes that are mounted with `caller` or take a session cookie ignore it, as do services of the first two releases
+   * (formats 1 and 4). Never add the header `Kv-Tenant` in `fetch` instead: tenants would share cached values.
+   */
+  readonly tenant?: string | undefined;
   /** How long a call may take, including retries. Default: 10 s. At most 50 s. If set, calls also wait out a known outage. */
   readonly deadlineMs?: number | undefined;
   /** For a service binding: `(url, init) => env.KV.fetch(url, init)`. Default: the global `fetch`. */
@@ -49,21 +59,21 @@ export interface Client extends Kv {
   consume(params: ConsumeOptions, work: Work): Promise<void>;
 }
 
-/** @throws Error if the URL or the key is malformed */
+/** @throws Error if the URL, the key or the tenant is malformed */
 export function buildClient(
   options: ClientOptions,
   createHeartbeatThread?: typeof newHeartbeatThread,
 ): Client {
-  checkOptions("createClient", options, ["url", "key", "fetch"]);
+  checkOptions("createClient", options, ["url", "key", "tenant", "fetch"]);
   const { url = "", key, deadlineMs = DEADLINE_MS, fetch = globalFetch } = options;
   const invalid = invalidAddress({ url, key });
   if (invalid) throw new Error(`${invalid.option} ${invalid.rule}`);
+  const address = { url, key, ...parseTenant(options) };
   // Another thread cannot call the caller's own `fetch`.
-  const heartbeatThread = options.fetch ? undefined : createHeartbeatThread?.({ url, key });
+  const heartbeatThread = options.fetch ? undefined : createHeartbeatThread?.(address);
   const failsFast = options.deadlineMs === undefined;
   const service = {
-    url,
-    key,
+    ...address,
     deadlineMs,
     failsFast,
     keepAlive,
@@ -85,6 +95,16 @@ export function buildClient(
         work,
       ),
   };
+}
+
+function parseTenant(options: ClientOptions): { readonly tenant?: string } {
+  const { tenant } = options;
+  if (typeof tenant === "string" && PLAIN_NAME.test(tenant)) return { tenant };
+  if (tenant !== undefined)
+    throw new TypeError(`tenant ${PLAIN_NAME_RULE}. It is ${JSON.stringify(tenant)}.`);
+  if ("tenant" in options)
+    warnOnce("createClient got `tenant: undefined`, so it acts in the tenant of its API key.");
+  return {};
 }
 
 /** Returns the option that is malformed, and the rest of a sentence that says why. Null if both are valid. */

@@ -21,7 +21,7 @@ export * from "./browser.ts";
  * put your credentials in `HTTPS_PROXY`. If it mentions a `certificate`, add your own or your proxy's root certificate to
  * `NODE_EXTRA_CA_CERTS`.
  *
- * @throws Error if the URL or the key is malformed
+ * @throws Error if the URL, the key or the tenant is malformed
  *
  * @example
  * const kv = createClient({ url: "https://kv.example.com", key });

@@ -84,9 +84,17 @@ export function unusableParameter(route: Route, path: Values = {}): string | und
   return names.find((name) => UNUSABLE_SEGMENT.test(`${path[name] ?? ""}`));
 }
 
+interface Recipient {
+  readonly url: string;
+  readonly key: string | undefined;
+  readonly tenant?: string;
+  /** Set for a service in this process, which already knows its tenant. */
+  readonly perform?: unknown;
+}
+
 /** Returns null if a path parameter is unusable. */
 export function buildRequest(
-  { url, key }: { readonly url: string; readonly key: string | undefined },
+  { url, key, tenant, perform }: Recipient,
   route: Route,
   input: Input,
 ): ApiRequest | null {
@@ -108,6 +116,7 @@ export function buildRequest(
       Authorization: key ? `Bearer ${key}` : undefined,
       "Content-Type": isJson ? "application/json" : undefined,
       "Idempotency-Key": idempotencyKey,
+      "Kv-Tenant": perform ? undefined : tenant,
       ...headers,
     }),
     body: isJson ? toJson(jsonValue("body", body)) : (body as BodyInit | undefined),

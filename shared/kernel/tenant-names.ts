@@ -6,7 +6,7 @@
 /** The default tenant. All entry points use the same default, so that they see each other's data. */
 export const MAIN_TENANT = "main";
 
-/** Follows the name of something that the tenant owns. An HTTP client does not know its tenant. */
+/** Follows the name of something that the tenant owns. An HTTP client knows its tenant only if it names one. */
 export function tenantNote(tenant: string = MAIN_TENANT): string {
   return tenant === MAIN_TENANT ? "" : ` (tenant "${tenant}")`;
 }

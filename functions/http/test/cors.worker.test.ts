@@ -42,7 +42,13 @@ describe("browsers of other origins", () => {
     expect(headers.get("Access-Control-Allow-Origin")).toBe(ORIGIN);
     expect(headers.get("Access-Control-Allow-Methods")).toBe("GET, PUT, DELETE, HEAD, OPTIONS");
     expect(headers.get("Access-Control-Allow-Headers")?.toLowerCase().split(", ")).toEqual(
-      expect.arrayContaining(["authorization", "content-type", "idempotency-key", "if-match"]),
+      expect.arrayContaining([
+        "authorization",
+        "content-type",
+        "idempotency-key",
+        "if-match",
+        "kv-tenant",
+      ]),
     );
     expect(headers.get("Access-Control-Max-Age")).toBe("600");
     expect(headers.get("Vary")).toBe("Origin");

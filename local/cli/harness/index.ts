@@ -16,6 +16,7 @@ import { buildClient } from "../../../shared/client/client.ts";
 import type { Callable } from "../../../shared/client/patterns/bloom-sstable.ts";
 import type { Kv } from "../../../shared/client/patterns/create-kv.ts";
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
+import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
 import { CF_CONFIG, findConfig } from "../project/locate.ts";
@@ -58,7 +59,7 @@ export interface TestAppOptions extends TestWorker {
   readonly root?: string | undefined;
   /** The path of the Worker's tooling mount. Default: `/_kv`. */
   readonly mount?: string | undefined;
-  /** The tenant of `kv`, `signIn` and `drain`. Default: `main`. */
+  /** The tenant of `kv`, `signIn` and `drain`. Default: `main`. `app.tenant(name)` reaches any other. */
   readonly tenant?: string | undefined;
   /** Other Workers that the app is bound to. They get the same stores and `INSTANCE`. */
   readonly workers?: readonly TestWorker[] | undefined;
@@ -77,8 +78,29 @@ export interface VisitorApi {
   visitor?(): TestUser;
 }
 
+/**
+ * One tenant's view of the app under test.
+ *
+ * @interface
+ */
+export type TestTenant = Pick<TestApp, "kv" | "signIn" | "drain">;
+
+export interface TenantApi {
+  /**
+   * Returns `kv`, `signIn` and `drain` for this tenant. The result stays valid after a `reset`.
+   *
+   * @throws TypeError if the name is invalid
+   * @example
+   * const ann = await app.tenant("org:1").signIn({ userId: "ann" });
+   * expect(await app.tenant("org:2").kv.sessions("ann").list()).toEqual([]);
+   */
+  tenant?(name: string): TestTenant;
+}
+
 /** Your Worker under test. It also has the methods of Wrangler's test harness, such as `close` and `debug`. */
-export interface TestApp extends Omit<TestHarness, "update" | "fetch">, Callable<VisitorApi> {
+export interface TestApp
+  extends Omit<TestHarness, "update" | "fetch">,
+    Callable<VisitorApi & TenantApi> {
   /**
    * Starts the Worker with empty data.
    *
@@ -212,8 +234,9 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
   };
 
   // The client caches definitions by URL, so each instance gets its own URL.
-  const kv = () =>
+  const kv = (scope?: { readonly tenant: string }) =>
     buildClient({
+      ...scope,
       url: `http://${instance}${mount}`,
       key,
       fetch: mountFetch(mount, fetch, whenRunning),
@@ -234,6 +257,18 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
     visitor: () => createVisitor({ fetch, getUrl }),
     signIn: (user) => signIn(kv(), { fetch, getUrl }, user),
     drain: (topic, drainOptions) => drain(kv(), topic, drainOptions),
+    tenant(name) {
+      if (typeof name !== "string" || !PLAIN_NAME.test(name))
+        throw new TypeError(`The tenant ${PLAIN_NAME_RULE}. It is ${JSON.stringify(name)}.`);
+      const scope = { tenant: name };
+      return {
+        get kv() {
+          return kv(scope);
+        },
+        signIn: (user) => signIn(kv(scope), { fetch, getUrl }, user),
+        drain: (topic, drainOptions) => drain(kv(scope), topic, drainOptions),
+      };
+    },
   };
 }
 

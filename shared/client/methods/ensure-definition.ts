@@ -69,7 +69,14 @@ export function ensureDefinition(
 ): Dispatch {
   if (!definition) return dispatch;
   const { revision = 1, ...body } = roundDurations(definition);
-  const id = JSON.stringify([service.url, service.key, service.database, path, definition]);
+  const id = JSON.stringify([
+    service.url,
+    service.key,
+    service.tenant,
+    service.database,
+    path,
+    definition,
+  ]);
   const setStatus = (isStored: boolean, ttlMs: number) => {
     if (statuses.size >= DEFINITIONS_MAX && !statuses.has(id)) statuses.clear();
     statuses.set(id, { isStored, dueAtMs: service.clock() + ttlMs });

@@ -65,7 +65,7 @@ export function cacheAsideApi(service: Service): CacheAsideApi {
   const dispatch = dispatcher(service);
   const request = requester(dispatch);
   const { url, key, database, clock, keepAlive, runtime, shareTimers, tenant } = service;
-  const name = () => JSON.stringify([url, key, database]);
+  const name = () => JSON.stringify([url, key, tenant, database]);
   const scope = { name, clock, keepAlive, runtime, shareTimers, tenant };
   return {
     cached: (id, load, options) => cached(request, id, load, options, scope),
