@@ -8,12 +8,14 @@ import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
 import { assert } from "../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { traced } from "../../shared/kernel/trace-hook.ts";
+import { warnOnce } from "../../shared/kernel/warnings.ts";
 import { constantResult, hasConstantLimit } from "../../shared/protocols/rate-limiting/limits.ts";
 import type { AnyEnv } from "../http/hono/callbacks.ts";
 import { checkCallbacks } from "../http/hono/callbacks.ts";
 import { runMonitored } from "../http/hono/monitoring-hook.ts";
 import { warnOfFailure } from "../http/log.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
+import { NO_TENANT_REASON, tenantLookup } from "../http/tenant-option.ts";
 import { honoEnv } from "../runtime/assert-env.ts";
 import {
   CHECK_TIMEOUT_MS_MAX,
@@ -71,6 +73,16 @@ export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
    * A value below the real round-trip time turns an `open` limiter off, so set it only if latency matters more than the limit.
    */
   readonly timeoutMs?: number | undefined;
+  /**
+   * Returns the tenant in which this request is counted, settled and reset, and whose `kv.limiter` reports its usage.
+   * Default: `main`, even behind a session of another tenant. If the result is missing or is not a valid name, the
+   * response is 400 `bad_name`. A custom `access` has its own `space`, so this option is then ignored, with a warning.
+   *
+   * Each tenant has a full allowance, so return only tenants that exist, and leave the option off limits by address.
+   */
+  readonly tenant?:
+    | ((c: Context<E>) => string | null | undefined | Promise<string | null | undefined>)
+    | undefined;
   /** A custom response to a request over the limit. The headers are added to it. */
   readonly onLimited?:
     | ((c: Context<E>, retryAfterMs: number) => Response | Promise<Response>)
@@ -144,14 +156,15 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
 export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>): RateLimiter<E> {
   const { timeoutMs } = options;
   checkTimeout(timeoutMs);
-  const { access = (c) => getLimiter(honoEnv(c)).access(timeoutMs), cost = () => 1 } = options;
+  const { access, cost = () => 1 } = options;
   checkCallbacks(options, CALLBACKS);
-  checkOptions("rateLimit", options, ["policies", "timeoutMs", ...CALLBACKS]);
+  checkOptions("rateLimit", options, ["policies", "timeoutMs", "tenant", ...CALLBACKS]);
+  const findTenant = tenantSource(options);
   const getPolicies = policySource(options);
   const charges = new WeakMap<Context, RequestCharge>();
   const countedRequests = new WeakSet<Context>();
-  const inlineContext = (c: Context<E>): LimiterContext => {
-    const baseContext = access(c);
+  const inlineContext = (c: Context<E>, tenant: string | undefined): LimiterContext => {
+    const baseContext = access ? access(c) : getLimiter(honoEnv(c)).access(timeoutMs, tenant);
     return {
       ...baseContext,
       space: { ...baseContext.space, isInline: true },
@@ -161,6 +174,8 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
   const limiter: MiddlewareHandler<E> = async (c, next) => {
     if (countedRequests.has(c)) return await next();
     countedRequests.add(c);
+    const tenant = findTenant && (await findTenant(c));
+    if (tenant === null) return rejectUnknownTenant(c);
     const caller = await identifyCaller(c, options);
     const key = clientKey(caller);
     const policies = await getPolicies(c);
@@ -171,7 +186,7 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     if (!constant) warnIfUnidentified(caller);
     let sentAtMs = 0;
     const checkContext = () => {
-      const context = inlineContext(c);
+      const context = inlineContext(c, tenant);
       sentAtMs = Math.floor(context.attempts.clock());
       return context;
     };
@@ -182,7 +197,7 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
         const resetAtMs = sentAtMs + (decision.results[i]?.verdict.resetMs ?? 0);
         return { policy, key, units, finalUnits: 0, resetAtMs };
       });
-      charges.set(c, { byPolicy, key, access: () => inlineContext(c) });
+      charges.set(c, { byPolicy, key, access: () => inlineContext(c, tenant) });
     }
     const isAllowed = isCharged || decision?.kind === "let_pass";
     try {
@@ -234,6 +249,17 @@ function policySource<E extends Env>({
   if (typeof policies === "function") return async (c) => parseRequestPolicies(await policies(c));
   const fixedPolicies = inlinePolicies(policies, access === undefined ? "env" : "own");
   return () => fixedPolicies;
+}
+
+function tenantSource<E extends Env>(
+  options: RateLimitOptions<E>,
+): ((c: Context<E>) => Promise<string | null>) | undefined {
+  const findTenant = tenantLookup("rateLimit", options);
+  if (findTenant === undefined || options.access === undefined) return findTenant;
+  warnOnce(
+    "rateLimit: the option `tenant` is ignored, because `access` chooses where to count. Include the tenant in `user`, or in the `space` of your limiter.",
+  );
+  return undefined;
 }
 
 const CHECK_OPERATION = "rate-limiting.middleware";
@@ -340,6 +366,17 @@ async function decide(
     );
     return null;
   }
+}
+
+function rejectUnknownTenant(c: Context): void {
+  // As in `rejectRequest`, reading `c.res` preserves the headers of outer middleware.
+  void c.res;
+  c.res = problemReply(c, {
+    status: 400,
+    code: "bad_name",
+    title: "Invalid request",
+    detail: `${NO_TENANT_REASON}.`,
+  });
 }
 
 function costTooHighResponse(c: Context): Response {

@@ -40,6 +40,11 @@ export class CurrentSession {
   readonly publicId: string;
   /** The ID given at sign-in. */
   readonly userId: string;
+  /**
+   * The tenant that the user signed in to, as `patterns` takes it: `main` unless the sign-in had another. It is always
+   * set, and optional only for hand-written fakes. With `exactOptionalPropertyTypes`, pass it on as `session.tenant!`.
+   */
+  readonly tenant?: string;
   /** Whether the session belongs to a visitor who has not signed in. */
   readonly isGuest: boolean;
   /** The time of the sign-in, in Unix milliseconds. */
@@ -55,7 +60,6 @@ export class CurrentSession {
   #fields: Map<string, string>;
   readonly #changedFields = new Set<string>();
   #cookie: SessionCookie;
-  readonly #tenant: string | undefined;
   /** The cookie from the latest rotation in this request, or null if there was none. */
   #rotatedCookie: string | null = null;
   #isEnded = false;
@@ -73,11 +77,11 @@ export class CurrentSession {
     this.#ignoredCookies = ignoredCookies;
     this.#getAccess = access;
     this.#cookie = cookie;
-    this.#tenant = fromStoredTenant(cookie.tenant);
+    this.tenant = fromStoredTenant(cookie.tenant);
     this.#fields = new Map(readResult.session.data);
     this.#cart = new SessionCart(readResult.session, (options) =>
       withFailureResponse(
-        { action: "a cart change", tenant: this.#tenant },
+        { action: "a cart change", tenant: this.tenant },
         () => this.#update(options),
         "unknown",
       ),
@@ -146,7 +150,7 @@ export class CurrentSession {
         "rotate()",
         kind,
         "Check the result, or use rotateOrThrow().",
-        this.#tenant,
+        this.tenant,
       );
     return kind;
   }
@@ -158,7 +162,7 @@ export class CurrentSession {
         `the reason must be "login" or "periodic", not ${JSON.stringify(reason)}`,
       );
     }
-    const rotated = await withFailureResponse({ action: "a rotation", tenant: this.#tenant }, () =>
+    const rotated = await withFailureResponse({ action: "a rotation", tenant: this.tenant }, () =>
       traced("session-store.middleware-rotate", () =>
         rotateSession(this.#getAccess(), this.#cookie, reason),
       ),
@@ -188,14 +192,14 @@ export class CurrentSession {
         "end()",
         kind,
         "The session is still open. Check the result, or use endOrThrow().",
-        this.#tenant,
+        this.tenant,
       );
     }
     return kind;
   }
 
   async #end(): Promise<EndSessionResult["kind"]> {
-    const { kind } = await withFailureResponse({ action: "a sign-out", tenant: this.#tenant }, () =>
+    const { kind } = await withFailureResponse({ action: "a sign-out", tenant: this.tenant }, () =>
       traced("session-store.middleware-end", async () => {
         const access = this.#getAccess();
         await endSessions(access, this.#ignoredCookies);
@@ -238,7 +242,7 @@ export class CurrentSession {
       case "no_session":
       case "too_large":
       case "too_many_fields":
-        logReturnedFailure("save()", kind, "The changed fields were not stored.", this.#tenant);
+        logReturnedFailure("save()", kind, "The changed fields were not stored.", this.tenant);
         return kind;
       default:
         throw new TypeError(`unexpected result of a field update: ${kind}`);

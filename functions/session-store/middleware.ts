@@ -7,6 +7,7 @@ import type { Context, Env, MiddlewareHandler, Next } from "hono";
 import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
 import type { AnyEnv } from "../http/hono/callbacks.ts";
 import { checkCallbacks } from "../http/hono/callbacks.ts";
+import { tenantLookup } from "../http/tenant-option.ts";
 import type { SessionAccess } from "./context.ts";
 import type { CurrentSession } from "./current-session.ts";
 import { checkDeadline, contextFromEnv } from "./http/env-context.ts";
@@ -51,6 +52,20 @@ export interface SessionOptions<E extends SessionEnv> {
    * request, and needs the option too.
    */
   readonly renew?: boolean | undefined;
+  /**
+   * Returns the tenant that this request is for. **Without it, the sessions of all tenants are admitted.** With it,
+   * another tenant's cookie counts as no session, and stays valid until a sign-in replaces it.
+   *
+   * Sign-ins, guests and an inner `session()` inherit the tenant, unless they name their own. `withSession`,
+   * `withVisitor` and `rateLimit` do not. If the result is missing or is not a valid name, nobody is admitted, and a
+   * sign-in gets 400 `bad_name`. If the function throws, the route does not run.
+   *
+   * @example
+   * app.use(session({ tenant: (c) => findTenant(new URL(c.req.url).hostname) }));
+   */
+  readonly tenant?:
+    | ((c: Context<E>) => string | null | undefined | Promise<string | null | undefined>)
+    | undefined;
   /**
    * Handles a request without a session, for example by redirecting to the sign-in page. Default: 401. If it calls
    * `next`, the routes still run, and `c.get("session")` is undefined until a sign-in creates one.
@@ -107,7 +122,7 @@ type InferredEnv<E extends Env, Variables extends object> = 0 extends 1 & E
  *
  * | status, `code` | when |
  * |---|---|
- * | 401 `no_session` | there is no valid session (but see `optional` and `onNoSession`), or it ended while the route ran |
+ * | 401 `no_session` | there is no valid session of the `tenant` (but see `optional` and `onNoSession`), or it ended while the route ran |
  * | 403 `bad_origin` | the request may change state or opens a WebSocket with the cookie, and its `Origin` is not allowed |
  * | 409 `too_many_fields`, 413 `too_large` | the changes exceed a limit in `functions/session-store/README.md#limits`; none is stored |
  * | 503 `store_unavailable` | Redis is unavailable; no user is signed out |
@@ -126,6 +141,8 @@ type InferredEnv<E extends Env, Variables extends object> = 0 extends 1 & E
  * - **Either way, signing in or out ends the session of every valid cookie in the request.** There is one exception:
  *   without the setting, a request that signs in to a different `tenant` spares the shared session. Any other POST
  *   without a session still ends it, even a failed sign-in, so give an unrelated app its own `INSTANCE`.
+ *
+ * With the option `tenant`, only a sign-in ends another tenant's session.
  *
  * Existing sessions survive turning it on, but **deploy the change to all traffic at once.** During a gradual
  * deployment, a user who signs in on the new version appears signed out on the old one, where their next POST ends the
@@ -174,16 +191,30 @@ export function session<E extends SessionEnv>(
   // Identifies the stores. The default is a string, so that it is the same in each copy of the package.
   const source = access ?? "env";
   checkDeadline(options);
-  checkOptions("session", options, ["access", "origins", "optional", "onNoSession", "renew"]);
+  checkOptions("session", options, [
+    "access",
+    "origins",
+    "optional",
+    "onNoSession",
+    "renew",
+    "tenant",
+  ]);
+  const findTenant = tenantLookup("session", options);
   const runRoutes: SessionOptions<E>["onNoSession"] = (_, next) => next();
   const onNoSession = options.onNoSession ?? (optional === true ? runRoutes : undefined);
   checkCallbacks(options, ["access", "onNoSession"]);
   return async (c, next) => {
     const exchange = honoExchange(c);
-    const outer = { session: exchange.session, source: exchange.source };
+    const outer = {
+      session: exchange.session,
+      source: exchange.source,
+      tenant: exchange.tenant,
+      createdCookie: exchange.createdCookie,
+    };
+    const hasTenant = findTenant !== undefined || outer.tenant !== undefined;
     const runRoute = async () => {
       if (optional !== true) exchange.requireSession();
-      // A sign-out behind an outer, optional `session()` has cleared the variable.
+      // The variable is clear for another tenant's session, and after a sign-out behind an outer, optional `session()`.
       if (exchange.session && c.get("session")) await next();
       else if (onNoSession === undefined) rejectBeforeRoute(exchange, "no_session");
       else {
@@ -194,6 +225,8 @@ export function session<E extends SessionEnv>(
       return c.error === undefined;
     };
     if (admitRequest(exchange, options)) {
+      if (findTenant) exchange.tenant = await findTenant(c);
+      if (hasTenant) exchange.showIfAdmitted();
       exchange.source = source;
       // An outer `session()` with the same stores has already read the session, and will store it.
       const isRead = outer.session && outer.source === source;
@@ -204,8 +237,12 @@ export function session<E extends SessionEnv>(
       });
     }
     preventCaching(exchange);
-    if (outer.session === undefined || outer.source === source) return;
-    exchange.setSession(outer.session);
+    exchange.tenant = outer.tenant;
+    if (outer.session === undefined) return;
+    // The session of a sign-in stays visible, whichever tenant it has joined.
+    if (outer.source === source && exchange.createdCookie !== outer.createdCookie) return;
+    if (outer.source !== source) exchange.setSession(outer.session);
     exchange.source = outer.source;
+    if (hasTenant) exchange.showIfAdmitted();
   };
 }

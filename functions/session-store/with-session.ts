@@ -4,6 +4,7 @@
  * where the framework keeps them to itself.
  */
 import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
+import { tenantLookup } from "../http/tenant-option.ts";
 import { assertEnv } from "../runtime/assert-env.ts";
 import type { CurrentSession } from "./current-session.ts";
 import { assertCookieStore, type CookieStore, parseSetCookie } from "./http/cookie-store.ts";
@@ -44,6 +45,14 @@ export interface WithSessionOptions {
    */
   readonly renew?: boolean | undefined;
   /**
+   * Returns the tenant that this request is for, as in `session()`. **Without it, the sessions of all tenants are
+   * admitted.** The handler's sign-ins inherit it, but each call of `withSession` and `withVisitor` needs its own, even
+   * behind another. If the function throws, so does the call, and the handler does not run.
+   */
+  readonly tenant?:
+    | (() => string | null | undefined | Promise<string | null | undefined>)
+    | undefined;
+  /**
    * The framework's cookie store, such as `event.cookies` in SvelteKit. With it, the framework sends a thrown redirect
    * itself, and an internal `fetch` sees a session that this request has created.
    */
@@ -82,12 +91,13 @@ export async function withSession(
   options: WithSessionOptions = {},
 ): Promise<Response> {
   assertEnv(env, "withSession(request, env, handler)");
-  checkOptions("withSession", options, ["origins", "cookies", "renew"]);
+  checkOptions("withSession", options, ["origins", "cookies", "renew", "tenant"]);
+  const tenant = tenantLookup("withSession", options);
   const { cookies } = options;
   if (cookies !== undefined) assertCookieStore(cookies);
   const exchange = plainExchange(request, env, cookies);
   const thrown = await withRenewal(request.headers, options.renew, (renew) =>
-    serveVisitor(exchange, handler, { ...options, renew }),
+    serveVisitor(exchange, handler, { ...options, renew, tenant }),
   );
   preventCaching(exchange);
   if (thrown?.kind === "error") {
@@ -130,7 +140,8 @@ export async function withVisitor<Result>(
   options: Omit<WithSessionOptions, "cookies"> = {},
 ): Promise<Result> {
   assertEnv(env, "withVisitor({ headers, cookies }, env, handler)");
-  checkOptions("withVisitor", options, ["origins", "renew"]);
+  checkOptions("withVisitor", options, ["origins", "renew", "tenant"]);
+  const tenant = tenantLookup("withVisitor", options);
   assertCookieStore(cookies);
   const exchange = plainExchange(inferRequest(headers, env), env, cookies);
   let returned: { readonly result: Result } | undefined;
@@ -140,7 +151,7 @@ export async function withVisitor<Result>(
   };
   // A page's components run concurrently with the same headers, so none of them may decide for the others.
   const renew = shouldRenew(headers, options.renew);
-  const thrown = await serveVisitor(exchange, keepResult, { ...options, renew });
+  const thrown = await serveVisitor(exchange, keepResult, { ...options, renew, tenant });
   if (exchange.rejection) throw exchange.rejection;
   if (hasNewCookie(exchange) && exchange.storeError !== undefined) throw exchange.storeError;
   if (returned === undefined) throw thrown?.error;
@@ -161,7 +172,9 @@ function hasNewCookie(exchange: PlainExchange): boolean {
 async function serveVisitor(
   exchange: PlainExchange,
   handler: (visitor: Visitor) => Response | Promise<Response>,
-  options: WithSessionOptions,
+  options: Omit<WithSessionOptions, "tenant"> & {
+    readonly tenant: (() => Promise<string | null>) | undefined;
+  },
 ): Promise<Thrown | undefined> {
   checkDeadline(options);
   const visitor: Visitor = {
@@ -182,8 +195,10 @@ async function serveVisitor(
     exchange.replaceResponse(copyWithCookies(response, exchange.res.headers));
     return response.status < (thrown ? 400 : 500);
   };
-  if (admitRequest(exchange, options))
+  if (admitRequest(exchange, options)) {
+    if (options.tenant) exchange.tenant = await options.tenant();
     await serveSession(exchange, () => contextFromEnv(exchange), runHandler, options);
+  }
   await Promise.all(exchange.registrations);
   return thrown;
 }

@@ -2,11 +2,10 @@
  * @module
  * The store and the caches for one call of an endpoint.
  */
-import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { Call } from "../../http/endpoint.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
-import { APP_TENANT } from "../../runtime/main-redis.ts";
+import { toInlineTenant } from "../../runtime/main-redis.ts";
 import { type CachedRejection, REJECTION_CACHE_OPTIONS } from "../blocked-cache.ts";
 import {
   LAST_KNOWN_CACHE_OPTIONS,
@@ -30,15 +29,6 @@ export function createContext({ deps, principal }: CallContext): LimiterContext 
 export function createInlineContext({ deps, principal }: CallContext): LimiterContext {
   const tenant = toInlineTenant(principal.tenant);
   return contextForSpace(deps, { instance: deps.config.instance, tenant, isInline: true });
-}
-
-/**
- * The middleware counts under `app` by default, and those counters belong to the default tenant `main`. A real tenant
- * named `app` therefore counts under `app!`, which is not a valid tenant name.
- */
-function toInlineTenant(tenant: string): string {
-  if (tenant === MAIN_TENANT) return APP_TENANT;
-  return tenant === APP_TENANT ? `${APP_TENANT}!` : tenant;
 }
 
 function contextForSpace(deps: Call["deps"], space: LimitSpace): LimiterContext {

@@ -46,21 +46,31 @@ export async function discoverPolicies(
   start: ScanPosition,
 ): Promise<ScanResult<DiscoveredPolicy, ScanPosition>> {
   const { store, attempts, space } = context;
-  const declared =
-    space.tenant === APP_TENANT ? declaredCounters().flatMap(parseFixedLimitCounter) : [];
+  const inMiddleware = declaredCounters().flatMap(parseFixedLimitCounter);
+  const declared = space.tenant === APP_TENANT ? inMiddleware : [];
   const prefix = limitKeys(space).inlinePrefix;
   const step = async (cursor: ScanPosition | null) => {
     const { names, next } = await attemptRead(attempts, (timeoutMs) =>
       store.run("scanCounts", { prefix, ...(cursor ?? start) }, timeoutMs),
     );
     const counters = names.map((name) => parseCounter(name.slice(prefix.length)));
+    // Another tenant sees a middleware's policy once it has been counted there. Only a gcra's counter records all settings.
+    const counted = inMiddleware.filter(({ name, algorithm }) =>
+      counters.some(
+        (counter) =>
+          counter.name === name &&
+          (algorithm === "quota" ? counter.isQuota : algorithm !== "gcra" && counter.isWindow),
+      ),
+    );
+    const known = [...declared, ...counted];
     const countersToProbe = counters.filter(
       ({ name, isWindow }) =>
         !isWindow &&
         parseFixedLimitCounter(name).length === 0 &&
-        !declared.some((candidate) => candidate.name === name),
+        !known.some((candidate) => candidate.name === name),
     );
     const discovered = [
+      ...counted,
       ...counters.flatMap(({ name }) => [
         ...parseFixedLimitCounter(name),
         ...parseWindowCounter(name),

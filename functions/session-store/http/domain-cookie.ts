@@ -81,6 +81,26 @@ export function ofTenants(cookies: RequestCookies, tenants: readonly string[]): 
   };
 }
 
+/** Whether the option `tenant` admits a cookie, given its result. Null admits none, and undefined admits all. */
+export function isAdmitted(cookie: SessionCookie, tenant: string | null | undefined): boolean {
+  return tenant === undefined || fromStoredTenant(cookie.tenant) === tenant;
+}
+
+/** Drops the cookies that the option `tenant` does not admit, so that their sessions are neither read nor ended. */
+export function onlyAdmitted(
+  cookies: RequestCookies,
+  tenant: string | null | undefined,
+): RequestCookies {
+  const admitted = cookies.candidates.filter(({ cookie }) => isAdmitted(cookie, tenant));
+  // Migrating a cookie would overwrite or delete the other tenant's.
+  const mayMigrate = admitted.length === cookies.candidates.length;
+  return {
+    ...cookies,
+    candidates: mayMigrate ? admitted : admitted.map(({ cookie }) => ({ cookie, migrated: null })),
+    ignored: cookies.ignored.filter((cookie) => isAdmitted(cookie, tenant)),
+  };
+}
+
 /** Verifies the session cookies in a `Cookie` header, without calling a store. */
 export function readCookies(
   header: string | undefined,

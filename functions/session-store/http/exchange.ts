@@ -25,6 +25,8 @@ export interface Exchange extends Invocation {
   /** The `origins` option that has admitted the request. It also applies to a sign-in, as does `deadlineMs`. */
   origins?: readonly string[] | undefined;
   deadlineMs?: number | undefined;
+  /** The only tenant whose sessions are admitted, which sign-ins inherit. Null admits none, and undefined admits all. */
+  tenant?: string | null | undefined;
   /** The cookie of the session that a sign-in has created during the request, as the browser will send it. */
   createdCookie?: string | undefined;
   /** Once this is true, nothing saves further changes. */

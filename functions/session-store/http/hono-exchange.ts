@@ -2,6 +2,7 @@ import type { Context } from "hono";
 import { isolateWide, type SharedKey } from "../../../shared/kernel/isolate-wide.ts";
 import { getExecutionContext } from "../../http/hono/execution-context.ts";
 import { preserveHeaders, writableHeaders } from "../../http/hono/response-headers.ts";
+import { isAdmitted } from "./domain-cookie.ts";
 import type { Exchange } from "./exchange.ts";
 import { openSession } from "./request-session.ts";
 import { onSessionEvent } from "./session-events.ts";
@@ -11,6 +12,11 @@ interface HonoExchange extends Exchange {
   source?: unknown;
   /** Keeps `c.get("session")` defined after a sign-out, as the types of a required `session()` promise. */
   requireSession(): void;
+  /**
+   * Shows the session to the routes only if `tenant` admits it. A hidden session remains the request's, so that the
+   * `session()` that read it still saves it, and a sign-in replaces it.
+   */
+  showIfAdmitted(): void;
 }
 
 /** The state of each request. Earlier versions use the same keys, and may serve the same request. */
@@ -18,6 +24,7 @@ const sessions = /* @__PURE__ */ requestState<Exchange["session"]>("current-sess
 const sources = /* @__PURE__ */ requestState<unknown>("session-sources@1");
 const origins = /* @__PURE__ */ requestState<Exchange["origins"]>("admitted-origins@1");
 const deadlines = /* @__PURE__ */ requestState<Exchange["deadlineMs"]>("session-deadlines@1");
+const tenants = /* @__PURE__ */ requestState<Exchange["tenant"]>("session-tenants@1");
 const createdCookies =
   /* @__PURE__ */ requestState<Exchange["createdCookie"]>("created-sessions@1");
 const returnedRoutes =
@@ -73,6 +80,12 @@ export function honoExchange(c: Context): HonoExchange {
     set deadlineMs(value) {
       deadlines.set(c, value);
     },
+    get tenant() {
+      return tenants.get(c);
+    },
+    set tenant(value) {
+      tenants.set(c, value);
+    },
     get createdCookie() {
       return createdCookies.get(c);
     },
@@ -86,6 +99,11 @@ export function honoExchange(c: Context): HonoExchange {
       returnedRoutes.set(c, value);
     },
     requireSession: () => void required.set(c, true),
+    showIfAdmitted() {
+      if (!exchange.session) return;
+      if (isAdmitted(exchange.session.cookie, exchange.tenant)) showSession();
+      else c.set("session", undefined);
+    },
     writableHeaders: () => writableHeaders(c),
     replaceResponse(response) {
       // Otherwise Hono would copy the previous response's headers.

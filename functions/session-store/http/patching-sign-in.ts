@@ -46,13 +46,14 @@ export function signIn(
   options: ParsedSignInOptions,
 ): Promise<SignInResult>;
 export async function signIn(c: Context, ...args: SignInArguments): Promise<SignInResult> {
-  const result = await trySignIn(honoExchange(c), args, withValidDevice);
+  const exchange = honoExchange(c);
+  const result = await trySignIn(exchange, args, withValidDevice);
   if (result.kind !== "created") {
     logReturnedFailure(
       "signIn()",
       result.kind,
       SIGN_IN_ADVICE + (result.kind === "bad_origin" ? ORIGIN_ADVICE : ""),
-      (args.length === 2 ? args[1] : args[0]).tenant,
+      (args.length === 2 ? args[1] : args[0]).tenant ?? exchange.tenant ?? undefined,
     );
   }
   return result;

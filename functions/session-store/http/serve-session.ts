@@ -14,7 +14,12 @@ import { readSession } from "../read.ts";
 import { cookieLifetimeMs } from "../record.ts";
 import { endSessions } from "../revoke.ts";
 import { explainBadOrigin, isSafeMethod } from "./csrf.ts";
-import { chooseCookie, type RequestCookies, tenantOfCookies } from "./domain-cookie.ts";
+import {
+  chooseCookie,
+  onlyAdmitted,
+  type RequestCookies,
+  tenantOfCookies,
+} from "./domain-cookie.ts";
 import type { Exchange } from "./exchange.ts";
 import { logLateChanges } from "./late-changes.ts";
 import { problemResponse, type RejectionCode, rejectionError } from "./middleware-problems.ts";
@@ -58,7 +63,7 @@ export async function serveSession(
   { renew }: Pick<ReadAccess, "renew">,
 ): Promise<void> {
   const access = getAccess();
-  const cookies = presentedCookies(exchange, access);
+  const cookies = onlyAdmitted(presentedCookies(exchange, access), exchange.tenant);
   const tenant = tenantOfCookies(cookies);
   const found = await catchStoreFailure({ action: "reading a session", tenant }, () =>
     loadSession(exchange, { ...ignoreBackgroundFailures(access, tenant), renew }, cookies),

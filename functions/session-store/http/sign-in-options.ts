@@ -6,8 +6,10 @@ import { checkOptions as warnOfUnknown } from "../../../shared/client/methods/un
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { FOREIGN_ID_RULE, isForeignId } from "../../http/request/utf8-text.ts";
+import { NO_TENANT_REASON } from "../../http/tenant-option.ts";
 import type { CreateSessionOptions } from "../create.ts";
 import { fieldJson } from "../fields.ts";
 import {
@@ -23,7 +25,7 @@ import { invalidArgumentError } from "./middleware-problems.ts";
 export interface AdoptionOptions {
   /**
    * Takes over the cart and fields of the request's session under the new id, and ends that session. It must belong to
-   * a guest or to the same user. If there is none, or another user is still signed in, the new session starts empty.
+   * a guest or to the same user, in the same tenant. Otherwise, or if there is none, the new session starts empty.
    *
    * In a GET route, such as the one that an identity provider redirects to, check its `state` first: browsers send no `Origin`
    * there, so another site could sign your visitor, and their cart, into an account that it controls.
@@ -46,7 +48,11 @@ export interface SignIn extends SessionTimeouts, AdoptionOptions {
   readonly data?: Readonly<Record<string, unknown>> | undefined;
   /** A name for the device, shown in the list of the user's sessions: 1 to 128 characters without control characters. */
   readonly device?: string | undefined;
-  /** The user's tenant. Only callers of this tenant can list and end the user's sessions. Default `main`, as for API keys. */
+  /**
+   * The user's tenant. Only callers of this tenant can list and end the user's sessions. Default: the `tenant` of the
+   * `session()`, `withSession` or `withVisitor` around the sign-in, or else `main`. Passing it here does not keep the
+   * user out of other tenants' routes: that takes the middleware's option.
+   */
   readonly tenant?: string | undefined;
 }
 
@@ -65,9 +71,29 @@ const OPTION_NAMES = [
   "origins",
 ];
 
-export function parseSignInOptions(user: SignIn): ParsedSignInOptions {
+/**
+ * Returns the tenant that a sign-in joins.
+ *
+ * @param inherited the result of the middleware's option `tenant`
+ * @throws HTTPException 400 if the sign-in depends on a lookup that has failed
+ */
+function chooseTenant(user: SignIn, inherited: string | null | undefined): string {
+  if (user.tenant !== undefined) return user.tenant;
+  if (inherited === null) throw invalidArgumentError("bad_name", NO_TENANT_REASON);
+  if (inherited === undefined && "tenant" in user) {
+    warnOnce(
+      'session-store: a sign-in passed `tenant: undefined`, so the user joined the tenant "main". Pass your lookup as the option `tenant` of session(), withSession or withVisitor, which rejects the sign-in if it finds no tenant.',
+    );
+  }
+  return inherited ?? MAIN_TENANT;
+}
+
+export function parseSignInOptions(
+  user: SignIn,
+  inheritedTenant: string | null | undefined,
+): ParsedSignInOptions {
   warnOfUnknown("signIn", user, OPTION_NAMES);
-  const { userId, tenant = MAIN_TENANT, guest: isGuest, data = {}, device = null } = user;
+  const { userId, guest: isGuest, data = {}, device = null } = user;
   const { idleMs, absoluteMs, adopt, origins } = user;
   if (typeof data !== "object" || data === null || Symbol.iterator in data) {
     throw new TypeError("`data` must be an object with the fields of the session");
@@ -76,7 +102,7 @@ export function parseSignInOptions(user: SignIn): ParsedSignInOptions {
     .filter(([, value]) => value !== undefined)
     .map(([field, value]) => [field, fieldJson(field, value)] as const);
   return {
-    tenant,
+    tenant: chooseTenant(user, inheritedTenant),
     userId,
     data: fields,
     device,

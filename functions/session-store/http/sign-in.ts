@@ -4,6 +4,7 @@
  */
 import type { Context } from "hono";
 import { traced } from "../../../shared/kernel/trace-hook.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { runMonitored } from "../../http/hono/monitoring-hook.ts";
 import { isLoneHandler } from "../../http/hono/router-patch.ts";
 import type { SessionAccess } from "../context.ts";
@@ -15,7 +16,7 @@ import { cookieLifetimeMs, type Session } from "../record.ts";
 import { endSessions } from "../revoke.ts";
 import { visibleTenants } from "../tenants.ts";
 import { explainBadOrigin } from "./csrf.ts";
-import { chooseReplaced, ofTenants } from "./domain-cookie.ts";
+import { chooseReplaced, isAdmitted, ofTenants, onlyAdmitted } from "./domain-cookie.ts";
 import { contextFromEnv } from "./env-context.ts";
 import type { Exchange } from "./exchange.ts";
 import { honoExchange } from "./hono-exchange.ts";
@@ -54,9 +55,10 @@ export type SignInArguments = readonly [SignIn] | readonly [SessionAccess, Parse
  * Importing the deprecated `signIn` instead adds an empty first middleware to every Hono app, which shifts `routeIndex`
  * by one.
  *
- * @throws HTTPException with the status and `code` of `POST /session-store/sessions`: 400 `bad_name` for `userId`, 400
- * `bad_body` for `device`, 403 `bad_origin` if the page that sent the request may not `adopt`, 409 `too_many_fields`, 413
- * `too_large`. While Redis is unavailable, an error that Hono turns into a 503
+ * @throws HTTPException with the status and `code` of `POST /session-store/sessions`: 400 `bad_name` for `userId`, or if
+ * the `tenant` of `session()` has found none, 400 `bad_body` for `device`, 403 `bad_origin` if the page that sent the
+ * request may not `adopt`, 409 `too_many_fields`, 413 `too_large`. While Redis is unavailable, an error that Hono turns
+ * into a 503
  * @throws TypeError when the route has no middleware, when a field is not JSON, when `idleMs` or `absoluteMs` is not 1 minute
  * to 400 days, or when the tenant is not 1 to 128 characters of `A-Z a-z 0-9 . _ ~ : @ -`; NotConfigured when `env` lacks a binding
  * @example
@@ -111,7 +113,9 @@ export async function trySignIn(
   const newAccess = () => (args.length === 2 ? args[0] : contextFromEnv(exchange));
   const access = newAccess();
   const requested = adjust(
-    args.length === 2 ? validateEncodedFields(args[1]) : parseSignInOptions(args[0]),
+    args.length === 2
+      ? validateEncodedFields(args[1])
+      : parseSignInOptions(args[0], exchange.tenant),
   );
   checkOptions(requested, access.policy);
   const { adopt = false, origins = exchange.origins, ...options } = requested;
@@ -129,6 +133,9 @@ export async function trySignIn(
   );
 }
 
+const FOREIGN_ADOPTION =
+  "session-store: a sign-in cannot adopt the session of another tenant, so its cart and fields are lost. Create guests in the tenant that they will sign in to, with the option `tenant` of session(), withSession or withVisitor.";
+
 async function startSession(
   exchange: Exchange,
   getAccess: () => SessionAccess,
@@ -142,15 +149,25 @@ async function startSession(
   if (saveFailure === "too_large" || saveFailure === "too_many_fields")
     return { kind: saveFailure };
   const cookies = presentedCookies(exchange, access);
-  const { ignored } = ofTenants(cookies, visibleTenants(options.tenant));
+  // Without the option `tenant`, both `main` and `app` own the legacy sessions.
+  const own =
+    exchange.tenant === undefined
+      ? ofTenants(cookies, visibleTenants(options.tenant))
+      : onlyAdmitted(cookies, options.tenant);
+  const { ignored } = own;
   const replaces = await chooseReplaced(access, { ...cookies, ignored });
-  const adopts = isAdopting ? { adopts: replaces } : {};
+  const isForeign = replaces !== null && !own.candidates.some(({ cookie }) => cookie === replaces);
+  if (isAdopting && isForeign) warnOnce(FOREIGN_ADOPTION);
+  const adopts = isAdopting ? { adopts: isForeign ? null : replaces } : {};
   let created = await createSession(access, { ...options, replaces, ...adopts });
   // Another user is still signed in on this browser. Do not adopt their cart.
   if (created.kind === "other_user")
     created = await createSession(access, { ...options, replaces });
   const spared = cookies.ignored.filter(
-    (cookie) => !ignored.includes(cookie) && cookie.publicId !== replaces?.publicId,
+    (cookie) =>
+      isAdmitted(cookie, exchange.tenant) &&
+      !ignored.includes(cookie) &&
+      cookie.publicId !== replaces?.publicId,
   );
   if (created.kind !== "created") {
     // Only a sign-in that succeeds spares the sessions of other tenants.

@@ -11,7 +11,8 @@ import { sha256Hex } from "../methods/sha256.ts";
 
 export interface SessionStoreApi {
   /**
-   * Returns a user's sessions. For the current visitor's own session, use `session()` and `signInOrThrow()`.
+   * Returns a user's sessions in this tenant, so pass their `session.tenant` to `patterns`. For the current visitor's own
+   * session, use `session()` and `signInOrThrow()`.
    *
    * @example
    * await kv.sessions(user.id).endAll(); // after a ban or a password change

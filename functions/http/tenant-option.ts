@@ -1,0 +1,50 @@
+/**
+ * @module
+ * The option `tenant` of the session and rate-limiting middleware. It is a function, so that a failed lookup can be
+ * told from an absent option.
+ */
+import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
+import { warnOnce } from "../../shared/kernel/warnings.ts";
+
+/** Why a request whose lookup has failed gets 400 `bad_name`. */
+export const NO_TENANT_REASON: string = `This request belongs to no known tenant. A tenant's name ${PLAIN_NAME_RULE}`;
+
+/**
+ * Returns the function that finds a request's tenant, or undefined if the option does not apply. That function returns
+ * null if there is no valid tenant.
+ *
+ * A JavaScript app may pass the result of its lookup instead of a function, and is then held to that result.
+ */
+export function tenantLookup<Args extends unknown[]>(
+  method: string,
+  options: { readonly tenant?: ((...args: Args) => unknown) | undefined },
+): ((...args: Args) => Promise<string | null>) | undefined {
+  if (!("tenant" in Object(options))) return undefined;
+  const { tenant } = options;
+  if (typeof tenant === "function")
+    return async (...args) => parseTenant(method, await tenant(...args));
+  const constant: unknown = tenant;
+  if (typeof constant !== "string" && constant !== null && !(constant instanceof Promise)) {
+    warnOnce(
+      `${method}: the option \`tenant\` has the type ${typeof constant}, so it is ignored and does not keep tenants apart. Pass a function that returns the tenant.`,
+    );
+    return undefined;
+  }
+  return async () => {
+    const name = parseTenant(method, await constant);
+    if (name === null)
+      warnOnce(`${method}: the option \`tenant\` names no valid tenant, so nobody is admitted.`);
+    return name;
+  };
+}
+
+function parseTenant(method: string, name: unknown): string | null {
+  if (typeof name === "string") return PLAIN_NAME.test(name) ? name : null;
+  // Any visitor can cause a missing or invalid name, but another type is a mistake in the program.
+  if (name) {
+    warnOnce(
+      `${method}: \`tenant\` returned a value of the type ${typeof name}, so nobody is admitted. Return the tenant's name as a string.`,
+    );
+  }
+  return null;
+}

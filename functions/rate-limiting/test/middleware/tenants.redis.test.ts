@@ -1,0 +1,105 @@
+import { type Context, Hono } from "hono";
+import { cors } from "hono/cors";
+import { describe, expect, inject, it } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
+import { isolateWide } from "../../../../shared/kernel/isolate-wide.ts";
+import { patternsOf } from "../../../library/patterns-of.ts";
+import { CHECK_TIMEOUT_MS_MAX as timeoutMs } from "../../check.ts";
+import { createLimiter, rateLimit, rateLimiting } from "../../index.ts";
+import { Ratelimit, upstashRateLimit } from "../../upstash/index.ts";
+import { MONTH_MS } from "../fixture.ts";
+import { TestObjects } from "../stores/both-stores.ts";
+
+const patterns = patternsOf(rateLimiting);
+const GCRA = { name: "tenants-gcra", algorithm: "gcra", limit: 2, windowMs: MONTH_MS } as const;
+const WINDOW = { ...GCRA, name: "tenants-window", algorithm: "fixed-window" } as const;
+const QUOTA = {
+  name: "tenants-quota",
+  algorithm: "quota",
+  limit: 2,
+  period: "month",
+  timeZone: "Asia/Tokyo",
+} as const;
+const tenant = async (c: Context) => c.req.query("tenant");
+
+describe.for(["redis", "durable-objects"])("the option tenant, on %s", (store) => {
+  const { url, token } = inject("redis");
+  const newEnv = () => ({
+    INSTANCE: `test-${crypto.randomUUID()}`,
+    ...(store === "redis"
+      ? { UPSTASH_REDIS_REST_URL: url, UPSTASH_REDIS_REST_TOKEN: token }
+      : new TestObjects().bindings()),
+  });
+
+  function service(
+    policy: typeof GCRA | typeof WINDOW | typeof QUOTA,
+    options: object,
+    env = newEnv(),
+  ) {
+    const limiter = rateLimit({ policies: [policy], user: () => "ann", timeoutMs, ...options });
+    const app = new Hono()
+      .use(cors(), limiter)
+      .get("/", (c) => c.text("served"))
+      .get("/refund", async (c) => c.json(await limiter.settle(c, 0)))
+      .get("/reset", async (c) => c.json(await limiter.reset(c)));
+    const kv = (tenant: string) => patterns(env, { tenant, deadlineMs: 30_000 });
+    return {
+      kv,
+      get: async (path: string) => await app.request(path, {}, env),
+      remaining: (...tenants: string[]) =>
+        Promise.all(
+          tenants.map(async (name) => (await kv(name).limiter(policy).usage("ann")).remaining),
+        ),
+    };
+  }
+
+  it.for([GCRA, WINDOW, QUOTA])("counts, settles and resets $algorithm there", async (policy) => {
+    const { get, remaining, kv } = service(policy, { tenant });
+    const statuses = [];
+    for (const name of ["north", "north", "north", "south", "main"])
+      statuses.push((await get(`/?tenant=${name}`)).status);
+    expect(statuses).toEqual([200, 200, 429, 200, 200]);
+    await get("/refund?tenant=south");
+    expect(await remaining("north", "south", "main", "app")).toEqual([0, 1, 1, 2]);
+    await get("/reset?tenant=south");
+    await get("/?tenant=app");
+    expect(await remaining("north", "south", "main", "app")).toEqual([0, 2, 1, 1]);
+    const { data } = await kv("north").request("GET /rate-limiting/limiter/policies");
+    expect(data?.policies).toMatchObject([{ policy }]);
+  });
+
+  it("continues the counts of main", async () => {
+    const env = newEnv();
+    await service(GCRA, {}, env).get("/");
+    const { get, remaining } = service(GCRA, { tenant: "main" }, env);
+    await get("/");
+    expect(await remaining("main")).toEqual([0]);
+  });
+
+  it("rejects a request without a valid tenant, and counts nothing", async () => {
+    spyOnLog("warn");
+    for (const option of [tenant, () => "no name", () => "app!", null, ""]) {
+      const { get, remaining } = service(GCRA, { tenant: option });
+      const response = await get("/");
+      expect(await response.json()).toMatchObject({ status: 400, code: "bad_name" });
+      expect(response.headers.get("Access-Control-Allow-Origin")).toBe("*");
+      expect(await remaining("main")).toEqual([2]);
+    }
+  });
+
+  it("is ignored with a warning beside a custom access", async () => {
+    isolateWide("warnings@1", () => new Set()).clear();
+    const [warn, env] = [spyOnLog("warn"), newEnv()];
+    const own = createLimiter({ env });
+    const { get, remaining } = service(GCRA, { tenant, access: () => own.access(timeoutMs) }, env);
+    await get("/?tenant=north");
+    expect(await remaining("north", "main")).toEqual([2, 1]);
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("`access`"));
+  });
+});
+
+it("warns that upstashRateLimit has no tenants", () => {
+  const warn = spyOnLog("warn");
+  upstashRateLimit({ limiter: Ratelimit.fixedWindow(1, "1 m"), tenant } as never);
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("no option tenant"));
+});
