@@ -16,6 +16,7 @@ const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly stri
   "session-store": ["patterns/session-store.ts"],
   "line-streams": [
     "patterns/line-streams.ts",
+    "patterns/manage-topic.ts",
     "patterns/topic-definition.ts",
     "consumer/consume.ts",
     "consumer/message-source.ts",
@@ -58,7 +59,7 @@ const ENTRY_POINTS: Readonly<Record<string, readonly [roots: RegExp, ...files: s
     ].map((name) => `functions/session-store/${name}.ts`),
   ],
   consumers: [
-    /^(?:consumers|PermanentError)$/,
+    /^(?:consumers|PermanentError|RetryAfterError)$/,
     "functions/line-streams/consumers/index.ts",
     "functions/line-streams/consumers/registry.ts",
     "shared/config/webhooks.ts",
@@ -143,7 +144,7 @@ export function llmsText(): string {
 
 > Locks, rate limits, sessions, queues, leaderboards, caches and replicated keys for Cloudflare Workers, on Durable Objects, Upstash Redis and Neon Postgres. The package is on no registry, where its name could be a stranger's: install it from its git address or a tarball, never by its name. Only in a project that has it, \`npx edge-kv-patterns init\` writes a Worker, and \`npx edge-kv-patterns dev\` runs it offline.
 
-In a Worker, \`kv\` is \`patterns(env)\`, imported from \`edge-kv-patterns\`. In Hono, pass \`c.env\`. For a tenant's separate data, call \`patterns(env, { tenant })\`. Elsewhere, it is \`createClient({ url, key })\` from \`edge-kv-patterns/client\`. The types below are abridged: the package's declaration files have all of them, with their full documentation.
+In a Worker, \`kv\` is \`patterns(env)\`, imported from \`edge-kv-patterns\`. In Hono, pass \`c.env\`. For a tenant's separate data, call \`patterns(env, { tenant })\`, and also give \`session\`, \`withSession\`, \`withVisitor\` and \`rateLimit\` their option \`tenant\`, or they mix up tenants (docs/guides/tenants.md). Outside a Worker, \`kv\` is \`createClient({ url, key })\` from \`edge-kv-patterns/client\`. The types below are abridged: the package's declaration files have all of them, with their full documentation.
 
 ${read("local/build/llms-app.txt").replace(/^<!--.*\n/gm, "")}
 ## Common types
