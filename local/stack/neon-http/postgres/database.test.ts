@@ -1,10 +1,12 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
+import { Pool } from "pg";
 import { afterAll, beforeAll, describe, it, onTestFinished, vi } from "vitest";
 import type { SqlDatabase, SqlOutcome } from "../database.ts";
 import { type ForeignServer, foreignServer } from "../test/external-server.ts";
 import { lastRows, single, transaction } from "../test/sql-calls.ts";
 import { openPostgres, type PostgresOptions } from "./database.ts";
+import { PostgresRequest } from "./request.ts";
 
 const codeOf = (outcome: SqlOutcome) =>
   outcome.kind === "failed" ? outcome.error.code : outcome.kind;
@@ -234,38 +236,62 @@ describe("the session of a request", () => {
     await single(database, "ROLLBACK");
     expect(await lastRows(single(database, "SELECT id FROM left_open"))).toEqual([["1"]]);
   });
+});
 
-  it("gives the next request a clean session", async ({ expect }) => {
-    for (const text of [
-      "SET search_path = 'elsewhere'",
-      "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL SERIALIZABLE, READ ONLY",
-      "SELECT set_config('app.user', 'alice', false)",
-      "CREATE TEMPORARY TABLE scratch (id int4)",
-      "PREPARE once AS SELECT 1",
-      "SELECT pg_advisory_lock(42)",
-      "SET ROLE pg_monitor",
-    ]) {
-      expect((await single(database, text)).kind, text).toBe("done");
-    }
-    const rows = await lastRows(
-      single(
-        database,
-        `SELECT current_setting('search_path'), current_setting('transaction_isolation'),
-          current_setting('transaction_read_only'), current_setting('app.user', true),
-          to_regclass('scratch'), (SELECT count(*) FROM pg_prepared_statements WHERE name = 'once'),
-          (SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()), current_user`,
-      ),
+describe("the next request on a connection", () => {
+  /** Returns a function that runs each statement as its own request, always on the same connection. */
+  function oneConnection() {
+    const { connectionString } = postgres;
+    const options =
+      "-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off -c search_path=public";
+    const pool = new Pool({ connectionString, options, max: 1, idleTimeoutMillis: 0 });
+    onTestFinished(() => pool.end());
+    return async (text: string) => {
+      const request = new PostgresRequest(await pool.connect(), connectionString);
+      const outcome = request.run({ kind: "single", statement: { text, params: [] } }, undefined);
+      await request.releaseConnection(await outcome);
+      return await lastRows(outcome);
+    };
+  }
+
+  const SESSION_STATE = `SELECT pg_backend_pid(), current_user, session_user, current_setting('search_path'),
+    current_setting('transaction_isolation'), current_setting('transaction_read_only'),
+    coalesce(current_setting('app.user', true), ''), to_regclass('scratch'),
+    (SELECT count(*) FROM pg_prepared_statements), (SELECT count(*) FROM pg_cursors),
+    (SELECT count(*) FROM pg_listening_channels()),
+    (SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid())`;
+
+  it.for([
+    "SET search_path = 'elsewhere'",
+    "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY",
+    "SELECT set_config('app.user', 'alice', false)",
+    "CREATE TEMPORARY TABLE scratch (id int4)",
+    "DO $$ BEGIN CREATE TEMPORARY TABLE scratch (); SET default_transaction_read_only = on; END $$",
+    "PREPARE once AS SELECT 1",
+    "DECLARE held CURSOR WITH HOLD FOR SELECT 1",
+    "LISTEN news",
+    "SELECT pg_advisory_lock(42)",
+    "SET ROLE pg_monitor",
+    "SET SESSION AUTHORIZATION pg_monitor",
+  ])("sees no trace of %s", async (text, { expect }) => {
+    const sql = oneConnection();
+    const clean = await sql(SESSION_STATE);
+    await sql(text);
+    expect(await sql(SESSION_STATE)).toEqual(clean);
+  });
+
+  it("reuses a function's query plans, but not a sequence's last value", async ({ expect }) => {
+    const sql = oneConnection();
+    await sql("CREATE SEQUENCE plans");
+    // The planner evaluates an immutable function, so each new plan returns a new number.
+    await sql(
+      "CREATE FUNCTION next_plan() RETURNS int8 IMMUTABLE AS $$ SELECT nextval('plans') $$ LANGUAGE sql",
     );
-    expect(rows[0]?.map((value) => value || null)).toEqual([
-      '"$user", public',
-      "read committed",
-      "off",
-      null,
-      null,
-      "0",
-      "0",
-      "postgres",
-    ]);
+    await sql(
+      "CREATE FUNCTION plan_id() RETURNS int8 AS $$ BEGIN RETURN (SELECT next_plan()); END $$ LANGUAGE plpgsql",
+    );
+    expect(await sql("SELECT plan_id()")).toEqual(await sql("SELECT plan_id()"));
+    await expect(sql("SELECT lastval()")).rejects.toThrow("55000");
   });
 });
 

@@ -19,6 +19,11 @@ import { ResultBudget, runStatement, type StatementOutcome } from "./statement.t
 /** How long a cancelled query may take to end before its connection is closed. */
 const CANCEL_TIMEOUT_MS = 1_000;
 
+/** The steps of `DISCARD ALL` without `DISCARD PLANS`, because Neon keeps query plans between requests. */
+const RESET_SESSION_SQL = `
+  CLOSE ALL; SET SESSION AUTHORIZATION DEFAULT; RESET ALL; DEALLOCATE ALL; UNLISTEN *;
+  SELECT pg_catalog.pg_advisory_unlock_all(); DISCARD TEMP; DISCARD SEQUENCES`;
+
 /** Owns a pooled connection for the duration of one request. */
 export class PostgresRequest {
   readonly #client: PoolClient;
@@ -116,7 +121,11 @@ async function isSessionClean(client: PoolClient): Promise<boolean> {
     const { kind } = await command(client, "ROLLBACK");
     if (kind !== "done") return false;
   }
-  return (await command(client, "DISCARD ALL")).kind === "done";
+  // `command` takes only one statement.
+  return await client.query(RESET_SESSION_SQL).then(
+    () => true,
+    () => false,
+  );
 }
 
 /** Returns the backend's process ID, which pg stores but omits from its types. */
