@@ -135,11 +135,15 @@ BEGIN
   -- replayed       whether this is the stored result of an earlier request
   -- Raises KV001 instead of recording a 65th unexpired applied write, or a 257th unexpired rejection. In that case,
   -- nothing was applied or recorded.
+  --
+  -- A connection keeps this function's plans, so one that was made for a small table would still scan it after it has
+  -- grown. Triggers inherit both settings. Before Postgres 18, a scan that they cannot avoid would look expensive enough
+  -- to be compiled on every write.
   CREATE OR REPLACE FUNCTION edge_kv_items_write_v4(
     p_instance text, p_tenant text, p_id text, p_value json, p_op text, p_body text, p_nonce text,
     p_expires_at_ms bigint, p_only_if text, p_only_version text,
     OUT kind text, OUT at_version bigint, OUT created boolean, OUT replayed boolean, OUT now_ms bigint
-  ) LANGUAGE plpgsql AS $write$
+  ) LANGUAGE plpgsql SET enable_seqscan = off SET jit = off AS $write$
   DECLARE
     ops_max         CONSTANT int    := 64;
     rejections_max  CONSTANT int    := 256;

@@ -340,3 +340,18 @@ describe("row-level security", () => {
     expect(await securedTables()).toMatchObject([{ relname: "edge_kv_items_outbox" }]);
   });
 });
+
+it("a write never scans the table, even with a plan that was made while it was small", async () => {
+  const writeItems = (
+    name: string,
+  ) => `PERFORM edge_kv_items_write_v4('test', 'app', '${name}' || n, '1', 'op',
+    'hash', 'nonce', ${NOW_MS} + 13000, 'any', NULL) FROM generate_series(1, 20) n`;
+  const scans = "pg_stat_get_xact_numscans('edge_kv_items'::regclass)";
+  await sql(schema);
+  await run(`${writeItems("early")}; ANALYZE edge_kv_items`);
+  // The counter is exact only within one transaction.
+  await run(`CREATE TABLE measured AS SELECT ${scans} AS scans; ${writeItems("late")};
+    UPDATE measured SET scans = ${scans} - scans`);
+  expect(await number("SELECT count(value) FROM edge_kv_items")).toBe(40);
+  expect(await number("SELECT scans FROM measured")).toBe(0);
+});
