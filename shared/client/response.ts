@@ -55,7 +55,8 @@ export function noResponse(request: ApiRequest, error: unknown): ApiResult {
   return {
     error: toClientProblem(request, {
       // @error no_answer: The service could not be reached, or did not respond in time. Check that it is running, its
-      //   URL, any proxy and, in a browser, `CORS_ORIGINS`.
+      //   URL, any proxy and, in a browser, `CORS_ORIGINS`. If the error is not `retryable`, it is too late to repeat the
+      //   write safely, so read the current state.
       code: "no_answer",
       status: 0,
       retryable: true,

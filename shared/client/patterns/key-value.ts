@@ -106,7 +106,8 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
    * Atomically replaces the value with the result of `change`, and returns it. `change` runs again after a concurrent write.
    * Waiting updates of one key in the same isolate or process share a read and a write, and each gets its own value or
    * error, as if they had run in turn. A caller waits at most `deadlineMs` for its turn, and gives up after 50 attempts.
-   * If the error's `outcome` is `unknown`, read the key instead of retrying. If `change` returns `NaN`, it throws a
+   * If the error's `outcome` is `unknown`, read the key instead of retrying. Over HTTP, the write can still land after
+   * that read. If `change` returns `NaN`, it throws a
    * `TypeError` and writes nothing.
    *
    * - Updates share only if they have the same `env`, tenant and options, apart from `signal`. An update with `held`,
