@@ -2,6 +2,7 @@
  * @module
  * The errors that operations return and methods throw.
  */
+import { asRecord } from "../kernel/as-record.ts";
 import { BrandedError } from "../kernel/isolate-wide.ts";
 import { argumentDetail } from "./methods/argument-errors.ts";
 
@@ -36,7 +37,7 @@ export interface Problem<Code extends string = string> {
     readonly holds: string;
     readonly waitsFor: string;
   }[];
-  /** For a rejected batch or increment: the first key whose condition or increment failed. */
+  /** For a key-value write: the first key or item ID whose condition or increment failed. */
   readonly key?: string;
   /** For a failed condition or increment: no attempt with this idempotency key was applied in the last minute. */
   readonly neverApplied?: boolean;
@@ -99,4 +100,23 @@ export class KvError extends BrandedError {
 export class Refused extends KvError {
   protected static override readonly brand = "Refused@1";
   override readonly name = "Refused";
+}
+
+/** Deeper than a console prints. */
+const LOGGED_CAUSES_MAX = 5;
+
+/**
+ * Prepares an error from the app's code for our log. The console prints an error's enumerable properties, and the key of a
+ * failed condition may be personal data. It stays readable.
+ */
+export function hideKey(thrown: unknown): unknown {
+  let error = thrown;
+  for (let depth = 0; error && depth <= LOGGED_CAUSES_MAX; depth += 1) {
+    if (error instanceof KvError && "key" in error) {
+      for (const holder of [error, error.problem])
+        Reflect.defineProperty(holder, "key", { enumerable: false });
+    }
+    error = asRecord(error)["cause"];
+  }
+  return thrown;
 }

@@ -152,7 +152,7 @@ function toWriteResponse(call: Call, id: string, outcome: WriteOutcome) {
   if ("isReplayed" in outcome && outcome.isReplayed) call.setHeader("Idempotency-Replayed", "true");
   switch (outcome.kind) {
     case "refused":
-      return preconditionFailed(call, "item", outcome.version);
+      return preconditionFailed(call, "item", outcome.version, { key: id });
     case "mismatch":
       return idempotencyMismatch();
     case "invalidation_pending":

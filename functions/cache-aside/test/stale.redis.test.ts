@@ -3,13 +3,14 @@
  * `kv.cached` with `staleWhileRevalidateMs`, on a real Redis. The clocks of the callers, the service and the scripts
  * advance only when a test says so. Redis still holds every entry then, so only the service's checks can expire one.
  */
+import { format } from "node:util";
 import { beforeEach, describe, it, type Mock, vi } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { clockedRedis } from "../../../local/testing/store-clock.ts";
 import { countCommands } from "../../../local/testing/store-costs.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { type CachedOptionsFor, cached } from "../../../shared/client/cache/cached.ts";
-import { createClient } from "../../../shared/client/index.ts";
+import { createClient, KvError } from "../../../shared/client/index.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { createApp } from "../../app.ts";
 import { patternsOf } from "../../library/patterns-of.ts";
@@ -139,6 +140,22 @@ describe("an expired value", () => {
       new Error("down"),
     );
     expect(await countCommands(direct, () => readAndRefresh(load))).toBe(2);
+  });
+
+  it("logs a refresh's failed condition without its key", async ({ expect }) => {
+    const key = "ann@example.com";
+    const cause = new KvError({
+      code: "precondition_failed",
+      status: 412,
+      retryable: false,
+      detail: "",
+      key,
+    });
+    await isolate().readAndRefresh(() => Promise.reject(new Error("Sign-up failed", { cause })));
+    const line = format(...(warn.mock.lastCall ?? []));
+    expect(line).toContain("precondition_failed");
+    expect(line).not.toContain(key);
+    expect(cause.problem.key).toBe(key);
   });
 
   it("makes no caller that needs a value wait for that pause", async ({ expect }) => {

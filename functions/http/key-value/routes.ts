@@ -165,7 +165,7 @@ async function write<Params>(
   const outcome = await writeUnlessForgotten(call, { ...operation, op }, (sent) =>
     send(call, { ...record, ...sent }),
   );
-  return outcome instanceof ErrorReply ? outcome : writeReply(call, outcome);
+  return outcome instanceof ErrorReply ? outcome : writeReply(call, record.key, outcome);
 }
 
 /**
@@ -180,7 +180,7 @@ function serializeValue(
   return ttlMs === undefined ? text : `${text} ${ttlMs}`;
 }
 
-function writeReply(call: Call, outcome: WriteOutcome) {
+function writeReply(call: Call, key: string, outcome: WriteOutcome) {
   if ("isReplayed" in outcome && outcome.isReplayed) call.setHeader("Idempotency-Replayed", "true");
   switch (outcome.kind) {
     case "written":
@@ -189,7 +189,10 @@ function writeReply(call: Call, outcome: WriteOutcome) {
     case "deleted":
       return empty(204);
     case "refused":
-      return preconditionFailed(call, "key", outcome.version, proofOfNoWrite(call, outcome));
+      return preconditionFailed(call, "key", outcome.version, {
+        key,
+        ...proofOfNoWrite(call, outcome),
+      });
     case "mismatch":
       return idempotencyMismatch();
     case "stale_fence":

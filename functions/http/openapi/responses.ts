@@ -29,6 +29,10 @@ export const ProblemSchema = z
       description:
         "With 503: a store had already been failing for at least five seconds, so a retry is unlikely to help soon",
     }),
+    key: z.string().optional().meta({
+      description:
+        "For a key-value write: the first key or item id whose condition or increment failed",
+    }),
     neverApplied: z.boolean().optional().meta({
       description:
         "For a failed condition or increment: no request with this Idempotency-Key was applied in the last minute",

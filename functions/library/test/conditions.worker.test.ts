@@ -48,6 +48,20 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       await values.set(key, 3, { ifUnchanged: null });
     });
 
+    it("names the key of a failed condition, but not in the message", async ({ expect }) => {
+      const name = newName();
+      const key = values === items ? name : `${name}:${USER} 100%/a`;
+      const conflict = {
+        code: FAILED,
+        problem: { key },
+        message: expect.not.stringContaining(name),
+      };
+      await expect(values.set(key, 1, { ifVersion: "*" })).rejects.toMatchObject(conflict);
+      await values.set(key, 1);
+      await expect(values.set(key, 2, { ifAbsent: true })).rejects.toMatchObject(conflict);
+      await expect(values.delete(key, { ifUnchanged: null })).rejects.toMatchObject(conflict);
+    });
+
     it("takes ifVersion * to mean that the key exists", async ({ expect }) => {
       const key = newName();
       const exists = { ifVersion: "*" };

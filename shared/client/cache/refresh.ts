@@ -13,7 +13,7 @@ import { logThrottle } from "../../kernel/warnings.ts";
 import type { TypedCall } from "../call-types.ts";
 import { newId } from "../new-id.ts";
 import { clock, random } from "../platform.ts";
-import { Refused } from "../problem.ts";
+import { hideKey, Refused } from "../problem.ts";
 import { awaitTurn } from "./refresh-queue.ts";
 
 /** The pause during this isolate's own refresh. It must end by itself, because a Worker cancels work without notice. */
@@ -78,7 +78,7 @@ export async function refresh(
     throttle((skipped) =>
       console.warn(
         skipped ? `${message} (${skipped} more since the last warning)` : message,
-        reason,
+        hideKey(reason),
       ),
     );
   } finally {
