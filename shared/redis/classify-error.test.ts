@@ -2,6 +2,7 @@ import { describe, it } from "vitest";
 import { classifyRedisError } from "./classify-error.ts";
 
 const SCRIPT = " script: e1391e42d1b1f1bfb9ba0d9c0c0d6ddc0e0e0a11, on @user_script:12.";
+const VALKEY_SCRIPT = " script: on @user_script:12.";
 
 describe("a store error", () => {
   it("that names a plan limit means that the whole command was rejected", ({ expect }) => {
@@ -22,8 +23,10 @@ describe("a store error", () => {
   });
 
   it("that aborted a script may follow a partial change", ({ expect }) => {
-    const full = classifyRedisError(`ERR DB capacity quota exceeded.${SCRIPT}`);
-    expect(full).toEqual({ storeCode: "OOM", outcome: "unknown" });
+    for (const suffix of [SCRIPT, VALKEY_SCRIPT]) {
+      const full = classifyRedisError(`ERR DB capacity quota exceeded.${suffix}`);
+      expect(full).toEqual({ storeCode: "OOM", outcome: "unknown" });
+    }
     for (const error of ["ERR max single record size exceeded", "ERR value is not an integer"]) {
       expect(classifyRedisError(error + SCRIPT)).toEqual({ storeCode: "ERR", outcome: "unknown" });
     }

@@ -64,8 +64,8 @@ export function isTokenRejected({ storeCode }: UpstreamError): boolean {
 /** Every Redis error starts with a code. An error without a code comes from a gateway that could not reach Redis. */
 const REDIS_CODE = /^[A-Z]{2,}/;
 
-/** The suffix of a Redis error that aborted a script. The script may already have changed data. */
-const ABORTED_SCRIPT_SUFFIX = / script: \S+, on @\w+:\d+\.$/;
+/** The suffix of an error that aborted a script, which may already have changed data. Valkey 9 omits the hash. */
+const ABORTED_SCRIPT_SUFFIX = / script: (?:\S+, )?on @\w+:\d+\.$/;
 
 /**
  * The prefix of an Upstash error that aborted a script. The original error and a stack trace follow (upstash/redis-js,

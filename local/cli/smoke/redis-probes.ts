@@ -103,11 +103,11 @@ export async function probeRedis(
     if (lua.includes("KEYS")) await send("DEL", key);
   }
 
-  // Redis appends the hash of the script and a line number.
+  // Redis appends the hash of the script and a line number, and Valkey 9 only the latter.
   const error = await send("EVAL", "return redis.call('INCRBY', KEYS[1], 'x')", 1, key);
   findings.push({
     name: "error inside a script",
-    found: error.replace(/ script: [\da-f]{40}, on .*/, ""),
+    found: error.replace(/ script: (?:[\da-f]{40}, )?on .*/, ""),
     expected: "ERR value is not an integer or out of range",
   });
 

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { afterAll, beforeAll, beforeEach, describe, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { SCRIPTS_MAX } from "../scripts/script-translator.ts";
 import { type Fixture, startFixture } from "./fixture.ts";
 
@@ -22,15 +22,26 @@ describe("scripts through redis-http", () => {
   const run = async (...command: readonly unknown[]) => (await fixture.command(...command)).json();
   const result = (value: unknown) => ({ result: value });
   const error = (text: string) => ({ error: text });
+  // Valkey 9 omits the advice in the first error, and the script's name in the second.
+  const noScript = {
+    error: expect.stringMatching(/^NOSCRIPT No matching script\.(?: Please use EVAL\.)?$/),
+  };
+  const aborted = (text: string, { name, line }: { name: string; line: string }) => ({
+    error: expect.toBeOneOf([
+      `${text} script: ${name}, on ${line}.`,
+      `${text} script: on ${line}.`,
+    ]),
+  });
 
   describe("the flag allow-key-locking", () => {
-    it("is the only flag removed: no-writes stays in force", async ({ expect }) => {
+    it("is the only flag removed: no-writes stays in force", async () => {
       const writes =
         "#!lua flags=no-writes,allow-key-locking\nreturn redis.call('SET',KEYS[1],'1')";
       expect(await run("EVAL", writes, 1, "k")).toEqual(
-        error(
-          `ERR Write commands are not allowed from read-only scripts. script: ${sha1(writes)}, on @user_script:2.`,
-        ),
+        aborted("ERR Write commands are not allowed from read-only scripts.", {
+          name: sha1(writes),
+          line: "@user_script:2",
+        }),
       );
       const reads = "#!lua flags=allow-key-locking,no-writes\nreturn redis.call('GET',KEYS[1])";
       expect(await run("EVAL_RO", reads, 1, "k")).toEqual(result(null));
@@ -40,19 +51,19 @@ describe("scripts through redis-http", () => {
       );
     });
 
-    it("leaves other flags for Redis to validate", async ({ expect }) => {
+    it("leaves other flags for Redis to validate", async () => {
       expect(await run("EVAL", "#!lua flags=allow-key-locking,bogus\nreturn 1", 0)).toEqual(
         error("ERR Unexpected flag in script shebang: bogus"),
       );
     });
 
-    it("is ignored where it is not on the first line, as at Upstash", async ({ expect }) => {
+    it("is ignored where it is not on the first line, as at Upstash", async () => {
       const late = "\n  #!lua flags=allow-key-locking\nreturn redis.call('SET','any','1')";
       expect(await run("EVAL", late, 0)).toEqual(result("OK"));
       expect(await run("EVALSHA", sha1(late), 0)).toEqual(result("OK"));
     });
 
-    it("allows an empty script", async ({ expect }) => {
+    it("allows an empty script", async () => {
       expect(await run("EVAL", "#!lua flags=allow-key-locking", 0)).toEqual(result(null));
     });
   });
@@ -61,11 +72,9 @@ describe("scripts through redis-http", () => {
     const script = `${FLAGGED}return redis.call('INCR', KEYS[1])`;
     const sha = sha1(script);
 
-    it("are those of the text as sent", async ({ expect }) => {
+    it("are those of the text as sent", async () => {
       expect(await run("SCRIPT", "EXISTS", sha)).toEqual(result([0]));
-      expect(await run("EVALSHA", sha, 1, "n")).toEqual(
-        error("NOSCRIPT No matching script. Please use EVAL."),
-      );
+      expect(await run("EVALSHA", sha, 1, "n")).toEqual(noScript);
       expect(await run("SCRIPT", "LOAD", script)).toEqual(result(sha));
       expect(await run("SCRIPT", "EXISTS", sha, "f".repeat(40), sha.toUpperCase())).toEqual(
         result([1, 0, 1]),
@@ -74,7 +83,7 @@ describe("scripts through redis-http", () => {
       expect(await run("EVALSHA", sha.toUpperCase(), 1, "n")).toEqual(result(2));
     });
 
-    it("are known after an EVAL, alone or in a batch", async ({ expect }) => {
+    it("are known after an EVAL, alone or in a batch", async () => {
       expect(await run("EVAL", script, 1, "n")).toEqual(result(1));
       expect(await run("EVALSHA", sha, 1, "n")).toEqual(result(2));
       const body = JSON.stringify([["EVALSHA", sha, 1, "n"]]);
@@ -89,27 +98,23 @@ describe("scripts through redis-http", () => {
       expect(raw.text).toBe(`$40\r\n${sha}\r\n`);
     });
 
-    it("are known for read-only scripts too", async ({ expect }) => {
+    it("are known for read-only scripts too", async () => {
       const read = "#!lua flags=no-writes,allow-key-locking\nreturn redis.call('GET',KEYS[1])";
-      expect(await run("EVALSHA_RO", sha1(read), 1, "k")).toEqual(
-        error("NOSCRIPT No matching script. Please use EVAL."),
-      );
+      expect(await run("EVALSHA_RO", sha1(read), 1, "k")).toEqual(noScript);
       expect(await run("EVAL_RO", read, 1, "k")).toEqual(result(null));
       expect(await run("EVALSHA_RO", sha1(read), 1, "k")).toEqual(result(null));
     });
 
-    it("are forgotten by SCRIPT FLUSH, although the translation is not", async ({ expect }) => {
+    it("are forgotten by SCRIPT FLUSH, although the translation is not", async () => {
       await run("EVAL", script, 1, "n");
       expect(await run("SCRIPT", "FLUSH")).toEqual(result("OK"));
       expect(await run("SCRIPT", "EXISTS", sha)).toEqual(result([0]));
-      expect(await run("EVALSHA", sha, 1, "n")).toEqual(
-        error("NOSCRIPT No matching script. Please use EVAL."),
-      );
+      expect(await run("EVALSHA", sha, 1, "n")).toEqual(noScript);
       expect(await run("EVAL", script, 1, "n")).toEqual(result(2));
       expect(await run("EVALSHA", sha, 1, "n")).toEqual(result(3));
     });
 
-    it("survive eviction from the cache: the client resends the script", async ({ expect }) => {
+    it("survive eviction from the cache: the client resends the script", async () => {
       await run("EVAL", script, 1, "n");
       const loads = Array.from({ length: SCRIPTS_MAX + 1 }, (_, index) => [
         "SCRIPT",
@@ -117,9 +122,7 @@ describe("scripts through redis-http", () => {
         `${FLAGGED}return ${index}`,
       ]);
       await fixture.sendHttp({ path: "/pipeline", body: JSON.stringify(loads) });
-      expect(await run("EVALSHA", sha, 1, "n")).toEqual(
-        error("NOSCRIPT No matching script. Please use EVAL."),
-      );
+      expect(await run("EVALSHA", sha, 1, "n")).toEqual(noScript);
       expect(await fixture.client().createScript(script).exec(["n"], [])).toBe(2);
     });
   });
@@ -136,7 +139,7 @@ redis.register_function{function_name='bump', callback=bump, flags={'allow-key-l
 redis.register_function{function_name='stray', callback=stray, flags={'allow-key-locking', 'no-writes'}}
 redis.register_function('free', stray)`;
 
-    it("keep Upstash's flag: declared keys only", async ({ expect }) => {
+    it("keep Upstash's flag: declared keys only", async () => {
       expect(await run("FUNCTION", "LOAD", "REPLACE", library)).toEqual(result("counters"));
       expect(await run("FCALL", "bump", 1, "n", 5)).toEqual(result(5));
       expect(await run("FCALL", "stray", 1, "n")).toEqual(error(undeclared("stray")));
@@ -144,18 +147,21 @@ redis.register_function('free', stray)`;
       expect(await run("FCALL_RO", "stray", 1, "stray")).toEqual(result(null));
     });
 
-    it("are listed with the code that was sent", async ({ expect }) => {
+    it("are listed with the code that was sent", async () => {
       await run("FUNCTION", "LOAD", "REPLACE", library);
       expect(JSON.stringify(await run("FUNCTION", "LIST", "WITHCODE"))).toContain(
         JSON.stringify(library),
       );
     });
 
-    it("name the right line when they fail", async ({ expect }) => {
+    it("name the right line when they fail", async () => {
       await run("FUNCTION", "LOAD", "REPLACE", library);
       await fixture.redis.set("n", "text");
       expect(await run("FCALL", "bump", 1, "n", 5)).toEqual(
-        error("ERR value is not an integer or out of range script: bump, on @user_function:3."),
+        aborted("ERR value is not an integer or out of range", {
+          name: "bump",
+          line: "@user_function:3",
+        }),
       );
     });
   });

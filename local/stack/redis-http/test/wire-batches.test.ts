@@ -35,7 +35,7 @@ describe("batches through redis-http", () => {
         { error: "WRONGTYPE Operation against a key holding the wrong kind of value" },
         { error: expect.stringMatching(/^ERR unknown command 'noSuch'/) },
         { error: expect.stringMatching(/^ERR Command is not available: 'BLPOP'/) },
-        { error: "NOSCRIPT No matching script. Please use EVAL." },
+        { error: expect.stringMatching(/^NOSCRIPT No matching script\.(?: Please use EVAL\.)?$/) },
         { result: 2 },
       ]);
     });

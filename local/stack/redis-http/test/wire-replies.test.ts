@@ -95,7 +95,9 @@ describe("replies of redis-http", () => {
     it("returns 400 with only Redis's message for a single failed command", async ({ expect }) => {
       const response = await fixture.command("EVALSHA", "f".repeat(40), 0);
       expect(response.status).toBe(400);
-      expect(response.json()).toEqual({ error: "NOSCRIPT No matching script. Please use EVAL." });
+      expect(response.json()).toEqual({
+        error: expect.stringMatching(/^NOSCRIPT No matching script\.(?: Please use EVAL\.)?$/),
+      });
     });
   });
 
