@@ -4,10 +4,14 @@ import { availableParallelism } from "node:os";
 import { cloudflareTest } from "@cloudflare/vitest-plugin";
 import { defineConfig, type Plugin } from "vitest/config";
 import { useInstalledPackage } from "./local/build/test/use-installed-package.ts";
+import { certificateEnv } from "./local/stack/dependencies/ca-certificates.ts";
 import { withSubsetChecks } from "./local/testing/lua-subset.ts";
 import { REQUIREMENTS } from "./local/testing/requirements.ts";
 import { EXHAUSTIVE_FILES, EXHAUSTIVE_TAG } from "./local/testing/runner/exhaustive.ts";
 import { RACE_TAG } from "./local/testing/runner/races.ts";
+
+// Every process that the tests start inherits this.
+Object.assign(process.env, certificateEnv());
 
 /**
  * Imports a `.lua` or `.sql` file as text, as Wrangler's rules do for the Worker. Lua scripts also get the Upstash
@@ -60,7 +64,7 @@ const END_TO_END = [
   "loadtest/scenarios/hot-key/measure.test.ts",
   "loadtest/torture/run-torture.test.ts",
   "local/cli/{start,costs/main,dev/bare-wrangler/wrangler-dev,exec/exec,smoke/smoke}.test.ts",
-  "local/testing/{readme-examples,runner/rerun}.test.ts",
+  "local/testing/{readme-examples,runner/rerun,worker-config}.test.ts",
   "local/testing/released/{current-names,stored-data}.test.ts",
   "local/stack/{neon,redis}-http/cli.test.ts",
   "local/cli/backup/{export-import,full-backup}.test.ts",
@@ -116,7 +120,7 @@ const OWN_STORES = { globalSetup: ["./local/testing/global-setup.ts"] };
 const inWorkerd = () =>
   cloudflareTest(({ inject }) => ({
     main: "./functions/http/test/main.ts",
-    wrangler: { configPath: "./wrangler.toml" },
+    wrangler: { configPath: inject("workerConfig") },
     // Otherwise workerd logs a native stack trace for every fault that a test injects.
     verbose: false,
     miniflare: {
@@ -125,8 +129,6 @@ const inWorkerd = () =>
       bindings: {
         ...inject("workerBindings"),
         INSTANCE: `test-${randomUUID().slice(0, 8)}`,
-        // While `npm start` runs, its `.dev.vars` would turn this on.
-        SESSION_LAN_HTTP: "false",
       },
       r2Buckets: ["TEST_TABLES"],
       kvNamespaces: ["TEST_KV"],

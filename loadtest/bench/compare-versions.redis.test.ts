@@ -7,7 +7,9 @@ import { createTempDir } from "../../local/testing/temp-dir.ts";
 import { resolveVersions } from "./builds.ts";
 import { compareBundles, ROWS } from "./compare-versions.ts";
 
-it("compares the working tree with the last commit that differs from it", ({ expect }) => {
+it("compares the working tree with the last commit that differs from it", { tags: ["git"] }, ({
+  expect,
+}) => {
   const cwd = createTempDir();
   const git = (...args: string[]) =>
     execFileSync("git", ["-c", "user.name=a", "-c", "user.email=a@example.com", ...args], { cwd });

@@ -6,19 +6,16 @@
 import { fork } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestProject } from "vitest/node";
-import { partNames, SPLITTABLE_LISTS } from "../../shared/config/split-variables.ts";
+import { ROOT } from "../command-support/install-location.ts";
 import type { SharedStores } from "./shared-stores.ts";
+import { writeTestConfig } from "./worker-config.ts";
 
 /** The key that the Worker under test accepts, with every scope, for the tenant `test`. */
 const API_KEY = "test-key";
-
-/**
- * Empty values count as unset. Without them, the Worker under test would read a running stack's values from
- * `.dev.vars`.
- */
-const UNSET = Object.fromEntries(SPLITTABLE_LISTS.flatMap(partNames).map((name) => [name, ""]));
 
 /** The secrets that the Worker under test signs session cookies with, newest first. */
 const SESSION_SECRETS = { new: "n".repeat(32), old: "o".repeat(32) };
@@ -39,12 +36,13 @@ export async function setup(project: TestProject): Promise<() => Promise<void>> 
       scopes: ["read", "write", "admin"],
     },
   ];
+  const dir = mkdtempSync(join(tmpdir(), "test-worker-"));
+  project.provide("workerConfig", writeTestConfig(join(ROOT, "wrangler.toml"), { dir }));
   project.provide("redis", redis);
   project.provide("postgres", postgres);
   project.provide("propertySeed", Number(process.env["PROPERTY_SEED"] ?? 1));
   project.provide("apiKey", API_KEY);
   project.provide("workerBindings", {
-    ...UNSET,
     INSTANCE: "test",
     UPSTASH_REDIS_REST_URL: redis.url,
     UPSTASH_REDIS_REST_TOKEN: redis.token,
@@ -53,6 +51,7 @@ export async function setup(project: TestProject): Promise<() => Promise<void>> 
     SESSION_SECRETS: JSON.stringify(SESSION_SECRETS),
   });
   return async () => {
+    rmSync(dir, { recursive: true, force: true });
     if (server.connected) server.disconnect();
     await exited;
   };

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { it } from "vitest";
+import { it, onTestFinished, vi } from "vitest";
 import { repositoryPaths } from "./repository-files.ts";
 import { createTempDir } from "./temp-dir.ts";
 
@@ -19,4 +19,16 @@ it("lists a source archive without what was installed, built or measured in it",
     writeFileSync(join(root, path), "");
   }
   expect(repositoryPaths(root)).toEqual(own);
+});
+
+it.for([
+  ["is not installed", ""],
+  ["cannot read it", process.env["PATH"]],
+])("lists a clone if Git %s", ([, path], { expect }) => {
+  const root = createTempDir();
+  mkdirSync(join(root, ".git"));
+  writeFileSync(join(root, "README.md"), "");
+  vi.stubEnv("PATH", path);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(repositoryPaths(root)).toEqual(["README.md"]);
 });

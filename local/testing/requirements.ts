@@ -3,6 +3,7 @@
  * What some tests need from the machine. A test declares a requirement as its tag, and is skipped if it is not met.
  */
 import { existsSync } from "node:fs";
+import { findProgram } from "../stack/dependencies/programs.ts";
 
 /** Preferred, because it takes less CPU time than the full browser. */
 const HEADLESS_SHELL = "/usr/bin/chromium-headless-shell";
@@ -26,6 +27,7 @@ export const REQUIREMENTS: readonly Requirement[] = [
     reason: `Chromium is not at ${CHROMIUM}. Install it, or set CHROMIUM_PATH`,
   },
   { tag: "linux", isMet: process.platform === "linux", reason: "Linux is required" },
+  { tag: "git", isMet: findProgram("git") !== null, reason: "Git is not installed" },
   { tag: "ps", isMet: existsSync("/bin/ps"), reason: "ps is not installed" },
   { tag: "apt", isMet: existsSync("/usr/bin/apt-get"), reason: "Debian or Ubuntu is required" },
 ];
