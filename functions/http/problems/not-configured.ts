@@ -84,5 +84,5 @@ storage = "sqlite"
 If the file has [[migrations]], add one with new_sqlite_classes = ["${className}"] instead.
 If another Worker of this app already has the class, bind it with script_name instead, or each gets its own data: see docs/guides/several-workers.md.
 ${MOUNT_ADVICE}
-On Node 20, wrangler is too old for this: npm install -D node@24 wrangler@latest`;
+Wrangler before 4.107 ignores exports. To update: npm install -D node@24 wrangler@latest`;
 }

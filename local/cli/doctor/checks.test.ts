@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
 import { freeBases } from "../../testing/started-stack.ts";
 import { createTempDir } from "../../testing/temp-dir.ts";
-import { checkMachine, nodeFinding } from "./checks.ts";
+import { certificatesFinding, checkMachine, nodeFinding } from "./checks.ts";
 
 describe("the doctor", () => {
   it("finds nothing to fix on the test machine, and accepts a data folder that does not exist yet", async ({
@@ -16,6 +16,7 @@ describe("the doctor", () => {
     expect(findings.map(({ subject }) => subject)).toEqual([
       "Node.js",
       "redis-server",
+      "certificates",
       "ports",
       "data folder",
       "disk",
@@ -37,6 +38,16 @@ describe("the doctor", () => {
       fix: expect.stringMatching(/^npm start -- --port \d+$/),
     });
   });
+
+  it.for(["SSL_CERT_DIR", "SSL_CERT_FILE"])(
+    "warns if %s has no certificates",
+    (name, { expect }) => {
+      expect(certificatesFinding({ [name]: createTempDir() })).toMatchObject({
+        grade: "warning",
+        fix: expect.stringMatching(`${name}.* ca-certificates `),
+      });
+    },
+  );
 
   it.for([
     ["v20.20.2", "missing"],

@@ -4,6 +4,7 @@ import { dirname } from "node:path";
 import { commandText } from "../../command-support/install-location.ts";
 import { withArguments } from "../../command-support/suggest-command.ts";
 import { packageManager, userNodeVersion } from "../../command-support/user-tools.ts";
+import { hasCertificates } from "../../stack/dependencies/ca-certificates.ts";
 import { isSupportedNode, NODE_MIN } from "../../stack/dependencies/on-demand-dependencies.ts";
 import { isAtLeast, parseVersion } from "../../stack/dependencies/programs.ts";
 import { redisState } from "../../stack/dependencies/redis-server.ts";
@@ -45,6 +46,7 @@ export async function checkMachine(options: MachineCheckOptions): Promise<readon
   return [
     findConfig() === null ? nodeFinding(process.version) : appNodeFinding(process.cwd()),
     redisFinding(),
+    certificatesFinding(process.env),
     await portsFinding(options),
     dataFinding(options.dataDir),
     diskFinding(options.dataDir),
@@ -78,6 +80,23 @@ function redisFinding(): Finding {
   return state.kind === "fine"
     ? okFinding("redis-server", state.detail)
     : missingFinding("redis-server", state.detail, state.fix);
+}
+
+export function certificatesFinding(env: NodeJS.ProcessEnv): Finding {
+  const subject = "certificates";
+  if (hasCertificates(env)) return okFinding(subject, "");
+  const variables = ["SSL_CERT_FILE", "SSL_CERT_DIR"]
+    .filter((name) => env[name] !== undefined)
+    .join(" and ");
+  const install = "install your system's ca-certificates package";
+  const fix = variables
+    ? `correct or unset ${variables}, and ${install} if it is missing`
+    : install;
+  const problem = "workerd finds no CA certificates";
+  const detail = env["SSL_CERT_FILE"]
+    ? `${problem} in ${env["SSL_CERT_FILE"]}, so it may not start`
+    : `${problem}. Our commands give it Node's, but a plain wrangler dev does not start`;
+  return { subject, grade: "warning", detail, fix };
 }
 
 async function portsFinding({ dataDir, bases, argv = [] }: MachineCheckOptions): Promise<Finding> {

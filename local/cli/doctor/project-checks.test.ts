@@ -466,3 +466,21 @@ describe("the variables that a deploy uploads", () => {
     expect(await check("--var=KV_EXAMPLES:false")).toEqual([]);
   });
 });
+
+describe("a class in exports", () => {
+  const MIGRATION = '[[migrations]]\ntag = "v1"\nnew_sqlite_classes = ["LockServer"]';
+  const check = async (version: string, more = "") => {
+    const found = await findings({
+      "wrangler.toml": `exports.LockServer = { type = "durable-object", storage = "sqlite" }\n${more}`,
+      "node_modules/wrangler/package.json": JSON.stringify({ version }),
+      "src/index.ts": APP,
+    });
+    return found["Durable Objects"];
+  };
+
+  it("needs Wrangler 4.107, or a migration", async ({ expect }) => {
+    expect(await check("4.106.9")).toMatch(/^missing: Update Wrangler to 4\.107/);
+    expect(await check("4.107.0")).toBeUndefined();
+    expect(await check("4.106.9", MIGRATION)).toBeUndefined();
+  });
+});

@@ -3,11 +3,12 @@
  * Checks a Worker's configuration against the patterns that it uses. `init` applies the fixes, and `doctor` prints
  * them. Each check examines the project's selected environment.
  */
-import { STORE_SETTINGS } from "./app-needs.ts";
+import { ALL_CLASSES, STORE_SETTINGS } from "./app-needs.ts";
 import type { ConfigEdit } from "./config-edit.ts";
 import { asList, asText, isTable, valueAt } from "./config-file.ts";
 import {
   bindingName,
+  getMigratedStorageType,
   getStorageType,
   hasWranglerBefore,
   isOwnClass,
@@ -71,7 +72,19 @@ const compatibilityDate: Check = (project) => {
   };
 };
 
+export const OLD_WRANGLER_ISSUE = {
+  isError: true,
+  problem: `Wrangler before ${WRANGLER_SINCE.exports} ignores exports in its configuration, so the Worker would lack its Durable Objects.`,
+  fix: `Update Wrangler to ${WRANGLER_SINCE.exports} or later, or replace exports with a migration that lists the classes in new_sqlite_classes.`,
+} as const satisfies ConfigIssue;
+
+export const ignoresExports = (project: Project): boolean =>
+  !usesCf(project) && hasWranglerBefore(project, WRANGLER_SINCE.exports);
+
 const declarations: Check = (project, { objects }) => {
+  const isOnlyInExports = (name: string) =>
+    setting(project, "exports", name) !== undefined && !getMigratedStorageType(project, name);
+  if (ignoresExports(project) && ALL_CLASSES.some(isOnlyInExports)) return OLD_WRANGLER_ISSUE;
   const localClasses = objects.filter((name) => isOwnClass(project, name));
   const missing = localClasses.filter((name) => getStorageType(project, name) === undefined);
   const misdeclared = localClasses.filter((name) => getStorageType(project, name) === "other");
@@ -84,9 +97,7 @@ const declarations: Check = (project, { objects }) => {
   if (missing.length === 0) return null;
   const migrations = asList(setting(project, "migrations"));
   // Wrangler does not allow both `exports` and `migrations`.
-  const usesMigrations =
-    migrations.length > 0 ||
-    (!usesCf(project) && hasWranglerBefore(project, WRANGLER_SINCE.exports));
+  const usesMigrations = migrations.length > 0 || ignoresExports(project);
   const migration = { tag: `add-${missing.join("-")}`, new_sqlite_classes: missing };
   if (migrations.some((one) => valueAt(one, "tag") === migration.tag))
     migration.tag += `-${migrations.length}`;

@@ -5,6 +5,7 @@ import { getDependency, type Manifest, readManifest } from "../../command-suppor
 import { searchCfConfig } from "./cf-config.ts";
 import { asList, asText, isTable, parseConfig, type TextFile, valueAt } from "./config-file.ts";
 import { CF_CONFIG, findConfig, packageDir } from "./locate.ts";
+import { readSharedModules } from "./shared-modules.ts";
 import { readSourceFiles, type SourceFile } from "./sources.ts";
 
 export interface Project {
@@ -98,10 +99,15 @@ export function variable(project: Project, name: string): string | undefined {
   return value === undefined || typeof value === "string" ? asText(value) : JSON.stringify(value);
 }
 
-/** Reads the project's source files. The configuration may be in a separate folder next to the code. */
+/**
+ * Reads the project's source files, and the code that it imports from other folders. The configuration may be in a
+ * separate folder next to the code.
+ */
 export function projectFiles(project: Project): SourceFile[] {
-  const isConfigInSubfolder = asText(setting(project, "main"))?.startsWith("../") === true;
-  return readSourceFiles(isConfigInSubfolder ? packageDir(project.dir) : project.dir);
+  const main = asText(setting(project, "main")) ?? "";
+  const dir = main.startsWith("../") ? packageDir(project.dir) : project.dir;
+  const files = readSourceFiles(dir);
+  return [...files, ...readSharedModules(files, { dir, entry: resolve(project.dir, main) })];
 }
 
 export function projectSources(project: Project): string[] {
@@ -127,6 +133,14 @@ export function getStorageType(
 ): "sqlite" | "other" | undefined {
   const exported = setting(project, "exports", className);
   if (exported !== undefined) return valueAt(exported, "storage") === "sqlite" ? "sqlite" : "other";
+  return getMigratedStorageType(project, className);
+}
+
+/** Like `getStorageType`, but ignores `exports`, as an old Wrangler does. */
+export function getMigratedStorageType(
+  project: Project,
+  className: string,
+): "sqlite" | "other" | undefined {
   let storage: "sqlite" | "other" | undefined;
   for (const migration of asList(setting(project, "migrations"))) {
     const listsClass = (key: string) =>
@@ -176,7 +190,7 @@ export function hasObject(project: Project, className: string): boolean {
  * `package.json`. Returns false if there is neither, because a new installation is assumed to be up to date.
  */
 export function hasWranglerBefore({ dir, manifest }: Project, version: string): boolean {
-  const pinned = /^[\d~].*|^\^3\..*/.exec(manifest?.devDependencies?.["wrangler"] ?? "")?.[0];
+  const pinned = /^[\d~].*|^\^3\..*/.exec(getDependency(manifest, "wrangler") ?? "")?.[0];
   const wranglerVersion = installedVersion(dir, "wrangler") ?? pinned?.replace(/^\D|\.x$/g, "");
   return (
     wranglerVersion?.includes(".") === true &&

@@ -2,7 +2,7 @@
  * @module
  * Reads a project's source files, so that the commands can detect what the app uses without building it.
  */
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parseModule, rangeOf } from "./syntax.ts";
 
@@ -57,13 +57,20 @@ export function readSourceFiles(projectDir: string): SourceFile[] {
       const { name } = entry;
       const path = join(folder, name);
       if (entry.isDirectory() && !isSkipped(name, folder === projectDir)) folders.push(path);
-      if (!entry.isFile() || !SOURCE_FILE.test(name) || NON_APP_FILE.test(name)) continue;
-      if (statSync(path).size > FILE_MAX_BYTES) continue;
-      sources.push({ path, text: withoutComments(readFileSync(path, "utf8")) });
+      const file = entry.isFile() ? readSourceFile(path) : null;
+      if (file !== null) sources.push(file);
       if (sources.length === FILES_MAX) return sources;
     }
   }
   return sources;
+}
+
+/** Returns null if the path is not a source file of an app. */
+export function readSourceFile(path: string): SourceFile | null {
+  if (!SOURCE_FILE.test(path) || NON_APP_FILE.test(path) || !existsSync(path)) return null;
+  const stats = statSync(path);
+  if (!stats.isFile() || stats.size > FILE_MAX_BYTES) return null;
+  return { path, text: withoutComments(readFileSync(path, "utf8")) };
 }
 
 /**

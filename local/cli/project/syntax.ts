@@ -57,11 +57,12 @@ function tryParse(code: string, plugins: ParserPlugin[]): Syntax | undefined {
 
 const isNode = (value: unknown): value is Node => typeof asRecord(value)["type"] === "string";
 
-/** Lists a node and its descendants, outermost first. */
-export function nodesIn(root: Node): Node[] {
+/** Lists a node and its descendants, outermost first. A descendant that fails `includes` is skipped with its own. */
+export function nodesIn(root: Node, includes: (node: Node) => boolean = () => true): Node[] {
   const nodes = [root];
   for (const node of nodes)
-    for (const value of Object.values(node).flat()) if (isNode(value)) nodes.push(value);
+    for (const value of Object.values(node).flat())
+      if (isNode(value) && includes(value)) nodes.push(value);
   return nodes;
 }
 
@@ -106,7 +107,7 @@ export function propertyOf(expression: Node | undefined, name: string): Node | u
 }
 
 /** Returns the variables, functions and classes that a statement declares. */
-function declarationsIn(statement: Statement): Node[] {
+export function declarationsIn(statement: Statement): Node[] {
   const node = statement.type === "ExportNamedDeclaration" ? statement.declaration : statement;
   return node?.type === "VariableDeclaration" ? node.declarations : node ? [node] : [];
 }
