@@ -8,6 +8,7 @@ import { closestMatch, readCommandLine } from "../../command-support/command-lin
 import { IS_PACKAGE, ROOT } from "../../command-support/install-location.ts";
 import { userNodeVersion } from "../../command-support/user-tools.ts";
 import { SAMPLE_REQUESTS } from "../project/example-routes.ts";
+import { adviseOnSubfolders } from "./subfolder-workers.ts";
 import { writeProject } from "./write-project.ts";
 
 const EXIT = { failed: 1, usage: 2, byHand: 3 } as const;
@@ -40,6 +41,7 @@ ${PATTERN_IDS.map((id) => `  ${id}`).join("\n")}
 With --with, an existing Worker gets only those patterns. Their examples are served by dev and in tests, but not in a deployment.
 Without --apply, existing files stay untouched and the changes are only printed. With it, comments and formatting are kept,
 and whatever cannot be edited safely is printed. Run the command again to add a pattern.
+If your scripts name a Worker in a subfolder and this folder has none, pass that subfolder, or . to create another Worker.
 Exit code: 0 done, ${EXIT.failed} failed, ${EXIT.usage} invalid arguments, ${EXIT.byHand} changes are left to make.`,
 });
 
@@ -54,24 +56,31 @@ if (ambiguousOperand !== undefined) {
   fail(`Unexpected argument "${second}". Pass only one folder.`, EXIT.usage);
 else {
   try {
-    const chosen = options.with?.split(",") ?? [];
-    const { output, isComplete } = writeProject({
-      folder,
-      patterns: chosen.filter(isPatternId),
-      addsMonitoring: chosen.includes("monitoring"),
-      appliesEdits: options.apply,
-      packageDir: IS_PACKAGE ? resolve(ROOT, "..", "..") : ROOT,
-      nodeVersion: userNodeVersion(),
-    });
-    process.stdout.write(output);
-    if (!isComplete)
-      fail(
-        `\nThe Worker is not complete yet: make the changes above first${options.apply ? "" : ", or run this again with --apply"}.`,
-        EXIT.byHand,
-      );
+    const advice =
+      operands.length === 0 ? adviseOnSubfolders(resolve(), process.argv.slice(2)) : null;
+    if (advice === null) init();
+    else fail(advice, EXIT.byHand);
   } catch (error) {
     fail(error instanceof Error ? error.message : String(error), EXIT.failed);
   }
+}
+
+function init(): void {
+  const chosen = options.with?.split(",") ?? [];
+  const { output, isComplete } = writeProject({
+    folder,
+    patterns: chosen.filter(isPatternId),
+    addsMonitoring: chosen.includes("monitoring"),
+    appliesEdits: options.apply,
+    packageDir: IS_PACKAGE ? resolve(ROOT, "..", "..") : ROOT,
+    nodeVersion: userNodeVersion(),
+  });
+  process.stdout.write(output);
+  if (!isComplete)
+    fail(
+      `\nThe Worker is not complete yet: make the changes above first${options.apply ? "" : ", or run this again with --apply"}.`,
+      EXIT.byHand,
+    );
 }
 
 function validatePatternName(name: string): string | null {

@@ -1,7 +1,11 @@
 /** @module Finds the commands in a project's scripts that serve or deploy a Worker. */
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
+import { readManifest } from "../../command-support/manifest.ts";
 import { isNodeDevServer } from "../project/framework.ts";
 import { type Invocation, readInvocation, shellCommands } from "../project/invocation.ts";
-import type { Project } from "../project/project.ts";
+import { configIn } from "../project/locate.ts";
+import { type Project, unconfiguredProject } from "../project/project.ts";
 
 export interface ScriptCommand extends Invocation {
   /** The script's name. */
@@ -30,5 +34,18 @@ export function scriptCommands({ dir, manifest }: Project): ScriptCommand[] {
       const isKnown = invocation.host !== null || isNodeDevServer(invocation);
       return isKnown ? [{ ...invocation, script, isServer }] : [];
     }),
+  );
+}
+
+/** Finds the configuration in this folder, under a default name or one that a script passes. */
+export function findOwnConfig(folder: string): string | null {
+  const namedPaths = () =>
+    scriptCommands({ ...unconfiguredProject(folder), manifest: readManifest(folder) }).flatMap(
+      ({ namedConfig }) => namedConfig ?? [],
+    );
+  return (
+    configIn(folder) ??
+    namedPaths().find((path) => dirname(path) === folder && existsSync(path)) ??
+    null
   );
 }

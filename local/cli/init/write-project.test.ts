@@ -54,6 +54,11 @@ describe("a new project", () => {
     expect(read("app/wrangler.toml")).toContain("[exports.SstableStore]");
   });
 
+  it("is told to update a Wrangler that ignores its exports", ({ expect }) => {
+    const { init } = machine({ "app/package.json": '{"dependencies":{"wrangler":"4.100.0"}}' });
+    expect(init().output).toContain("Update Wrangler to 4.107");
+  });
+
   it("gets no store with --with, nor from a later run", ({ expect }) => {
     const { init, read } = machine();
     init({ patterns: ["leaderboard"] });
@@ -232,6 +237,18 @@ describe("a Worker from 2024", () => {
     }).apply();
     expect(output).toContain("Raise compatibility_date to 2024-04-03");
     expect(isComplete).toBe(false);
+  });
+
+  it("is told once how to keep its tests in Node working", ({ expect }) => {
+    const { apply } = existing({ ...withMain("index.js"), "index.js": entry });
+    const advice = '"Keep your tests in Node" in docs/testing.md';
+    expect(apply("leaderboard").output).not.toContain(advice);
+    expect(apply("bloom-sstable")).toEqual({
+      output: expect.stringContaining(advice),
+      isComplete: true,
+    });
+    expect(apply("line-streams").output).not.toContain(advice);
+    expect(machine().init().output).not.toContain(advice);
   });
 
   it("gets only settings that its Wrangler supports", ({ expect }) => {

@@ -2,10 +2,11 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { parse } from "jsonc-parser";
+import { pagePath } from "../../command-support/install-location.ts";
 import { getDependency, readManifest } from "../../command-support/manifest.ts";
 import { findInstallSource } from "../../command-support/package-source.ts";
+import { ignoresExports, OLD_WRANGLER_ISSUE } from "../project/config-checks.ts";
 import { asText, valueAt } from "../project/config-file.ts";
-import { configIn } from "../project/locate.ts";
 import {
   IGNORED_CONFIG_ADVICE,
   isConfigIgnored,
@@ -18,9 +19,9 @@ import { nextSteps } from "./next-steps.ts";
 import { planManifest } from "./package-json.ts";
 import { Plan } from "./plan.ts";
 import * as files from "./project-files.ts";
-import { scriptCommands } from "./script-commands.ts";
+import { findOwnConfig } from "./script-commands.ts";
 import { adviseOnEntry } from "./unknown-entry.ts";
-import { type Additions, planCode } from "./worker-code.ts";
+import { type Additions, planCode, type WorkerCode } from "./worker-code.ts";
 import { planConfig, planScriptConfigs } from "./worker-config.ts";
 
 export interface InitOptions extends Additions {
@@ -46,7 +47,7 @@ export function writeProject(options: InitOptions): InitOutcome {
     throw new Error(`${options.folder} is a file. Pass a folder.`);
   const name = workerName(folder);
   const manifest = readManifest(folder);
-  const configPath = configIn(folder) ?? configOfScripts(folder);
+  const configPath = findOwnConfig(folder);
   const project = {
     ...(configPath === null ? unconfiguredProject(folder) : readProject(configPath)),
     manifest,
@@ -69,6 +70,8 @@ export function writeProject(options: InitOptions): InitOutcome {
   if (configPath === null)
     plan.create("wrangler.toml", files.wranglerToml(name, worker.objects, worker.entry));
   else planConfig(plan, project, worker);
+  if (configPath === null && getDependency(manifest, "wrangler") && ignoresExports(project))
+    plan.leave(`${OLD_WRANGLER_ISSUE.problem} ${OLD_WRANGLER_ISSUE.fix}`, { isRequired: false });
   planScriptConfigs(plan, project, worker);
   const hasNewTest = worker.isNew && !usesCf(project);
   const hasNewTypes = worker.isNew && plan.read("tsconfig.json") === undefined;
@@ -79,6 +82,7 @@ export function writeProject(options: InitOptions): InitOutcome {
   if (hasNewTest) plan.create(files.TEST_MODULE, files.testModule(ids));
   planGitignore(plan);
   adviseOnModuleResolution(plan);
+  adviseOnNodeTests(plan, worker);
   const setup = { project, ids, worker, source, needsNode, hasNewTest, hasNewTypes };
   if (manifest !== null) planManifest(plan, setup);
 
@@ -86,13 +90,13 @@ export function writeProject(options: InitOptions): InitOutcome {
   return { output: `${[...paragraphs, ...nextSteps(options, setup)].join("\n\n")}\n`, isComplete };
 }
 
-/** Finds a configuration in this folder that has none of the default names. */
-function configOfScripts(folder: string): string | null {
-  const paths = scriptCommands({
-    ...unconfiguredProject(folder),
-    manifest: readManifest(folder),
-  }).flatMap(({ namedConfig }) => namedConfig ?? []);
-  return paths.find((path) => dirname(path) === folder && existsSync(path)) ?? null;
+/** Applies when an existing Worker gets its first Durable Object from this package. */
+function adviseOnNodeTests(plan: Plan, { entry, isNew, objects, usage }: WorkerCode): void {
+  if (isNew || objects.length === 0 || usage.exportedObjects.length > 0) return;
+  plan.leave(
+    `If your tests import ${entry} in Node, as with plain Vitest, they will fail, because its Durable Objects import cloudflare:workers. For the fix, see "Keep your tests in Node" in ${pagePath("docs/testing.md")}.`,
+    { isRequired: false },
+  );
 }
 
 /** Only advises, because the setting also affects the user's own imports. */
