@@ -32,4 +32,18 @@ export interface ConsoleTarget {
   readonly patterns: readonly PatternId[];
   /** Null for the full service. */
   readonly mount: Manifest | null;
+  /** The value of `--tenant`, or else the API key's tenant. Null if the service does not reveal it to this key. */
+  readonly tenant: string | null;
+  /** Whether the key explicitly has `operator`, and `--tenant` was not given. */
+  readonly canSwitchTenants: boolean;
+}
+
+/** The path at which the `console` command's server returns the firing alerts, or null without `monitoring()`. */
+export const CONSOLE_ALERTS_PATH = "/alerts";
+
+export interface ConsoleAlert {
+  readonly cause: string;
+  readonly detail: string;
+  /** The consumer groups that raise it, as far as the page may know them. */
+  readonly groups: readonly Readonly<Record<"tenant" | "topic" | "group", string>>[];
 }

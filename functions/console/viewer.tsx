@@ -1,14 +1,24 @@
 /** @module The page of the `console` command: the data views of the patterns that a Worker serves, without any demo. */
 import { render } from "preact";
-import { useEffect, useMemo } from "preact/hooks";
+import { useEffect, useMemo, useRef } from "preact/hooks";
 import type { Client, Problem } from "../../shared/client/index.ts";
+import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import type { PatternId } from "../../shared/patterns.ts";
-import { CONSOLE_API_PATH, CONSOLE_TARGET_PATH, type ConsoleTarget } from "../../shared/tooling.ts";
+import {
+  CONSOLE_ALERTS_PATH,
+  CONSOLE_API_PATH,
+  CONSOLE_TARGET_PATH,
+  type ConsoleAlert,
+  type ConsoleTarget,
+} from "../../shared/tooling.ts";
 import { key } from "./app/api-key.ts";
 import { createExactClient } from "./app/exact-client.ts";
+import { FiringAlerts } from "./app/firing-alerts.tsx";
 import { currentRoute, linkTo } from "./app/hash-route.ts";
 import { loadData, useModule } from "./app/panels.ts";
+import { requestedTenant, TenantPicker } from "./app/tenant-picker.tsx";
 import { Loaded, type LoadResult, pendingLoads, refresh } from "./view/data/data-loader.tsx";
+import { Fold } from "./view/data/layout-parts.tsx";
 import { ViewedTarget } from "./view/data/viewed-target.ts";
 
 /** The sections in navigation order, named after what an app stores in each pattern. */
@@ -27,10 +37,6 @@ const SECTIONS: Readonly<Record<PatternId, string>> = {
 
 /** @param token the token from the link, which the command's server replaces with the API key */
 function Viewer({ token }: { readonly token: string }) {
-  const kv = useMemo(
-    () => createExactClient({ url: location.origin + CONSOLE_API_PATH, key: token || "none" }),
-    [token],
-  );
   return (
     <div class="viewer">
       <header>
@@ -40,8 +46,8 @@ function Viewer({ token }: { readonly token: string }) {
         <RefreshButton />
       </header>
       <main>
-        <Loaded key={token} load={() => loadTarget(token)}>
-          {(target) => <Sections kv={kv} target={target} />}
+        <Loaded key={token} load={() => getJson<ConsoleTarget>(CONSOLE_TARGET_PATH, { token })}>
+          {(target) => <RequestedTenant token={token} target={target} />}
         </Loaded>
       </main>
     </div>
@@ -60,10 +66,14 @@ function RefreshButton() {
   );
 }
 
-async function loadTarget(token: string): Promise<LoadResult<ConsoleTarget>> {
+/** Calls the command's own server. */
+async function getJson<Data>(
+  path: string,
+  { token }: { readonly token: string },
+): Promise<LoadResult<Data>> {
   try {
     const headers = { Authorization: `Bearer ${token}` };
-    const response = await fetch(CONSOLE_TARGET_PATH, { headers });
+    const response = await fetch(path, { headers });
     return response.ok ? { data: await response.json() } : { error: await response.json() };
   } catch {
     const detail = "The console is not responding. Is its command still running?";
@@ -72,25 +82,90 @@ async function loadTarget(token: string): Promise<LoadResult<ConsoleTarget>> {
   }
 }
 
-function Sections({ kv, target }: { readonly kv: Client; readonly target: ConsoleTarget }) {
-  const { url, patterns, mount } = target;
+interface TargetProps {
+  readonly token: string;
+  readonly target: ConsoleTarget;
+}
+
+/** Shows the tenant in the page's address or an error, but never another tenant in its place. */
+function RequestedTenant({ token, target }: TargetProps) {
+  const tenant = requestedTenant ?? target.tenant;
+  const isValid = tenant === null || PLAIN_NAME.test(tenant);
+  if (tenant === target.tenant || (isValid && target.canSwitchTenants))
+    return <Sections key={tenant} token={token} target={{ ...target, tenant }} />;
+  return (
+    <>
+      <p class="problem" role="alert">
+        {isValid
+          ? `This console cannot switch to the tenant ${tenant}. Start it without --tenant, and with an API key that lists the scope "operator".`
+          : `The tenant in this page's address ${PLAIN_NAME_RULE}`}
+      </p>
+      <a href="/">Open {target.tenant ?? "the API key's tenant"}</a>
+    </>
+  );
+}
+
+function Alerts({ token, target }: TargetProps) {
+  // Without `monitoring()`, each refresh would send a request to the app's own routes.
+  const isMonitored = useRef(true);
+  const load = async () => {
+    if (!isMonitored.current) return { data: null };
+    const { data, error } = await getJson<ConsoleAlert[] | null>(CONSOLE_ALERTS_PATH, { token });
+    isMonitored.current = data !== null;
+    return {
+      data,
+      error: error && { ...error, detail: `The alerts could not be read. ${error.detail}` },
+    };
+  };
+  return (
+    <Loaded load={load} isQuiet>
+      {(alerts) => alerts && <FiringAlerts alerts={alerts} target={target} />}
+    </Loaded>
+  );
+}
+
+function Sections({ token, target }: TargetProps) {
+  const { url, patterns, mount, tenant } = target;
+  const kv = useMemo(
+    () =>
+      createExactClient({
+        url: location.origin + CONSOLE_API_PATH,
+        key: token,
+        ...(tenant !== null && { tenant }),
+      }),
+    [token, tenant],
+  );
   const order = Object.keys(SECTIONS);
   const servedPatterns = patterns.toSorted((a, b) => order.indexOf(a) - order.indexOf(b));
   const activePattern = servedPatterns.find((id) => id === currentRoute.value[0]);
   const { host } = new URL(url);
   useEffect(() => {
-    if (activePattern !== undefined) document.title = `${SECTIONS[activePattern]} – ${host}`;
+    if (activePattern !== undefined)
+      document.title = [requestedTenant, SECTIONS[activePattern], host].filter(Boolean).join(" – ");
     else if (servedPatterns[0] !== undefined) location.replace(linkTo(servedPatterns[0], "data"));
   }, [activePattern, currentRoute.value]);
   return (
     <ViewedTarget.Provider value={target}>
       <h1>{host}</h1>
-      {mount !== null && (
+      {tenant !== null && (
         <p class="soft">
-          Instance <b>{mount.instance}</b>, tenant <b>{mount.tenant}</b>
-          {mount.scopes.every((scope) => scope.endsWith("read")) && ", read-only API key"}
+          {mount === null ? (
+            "Tenant"
+          ) : (
+            <>
+              Instance <b>{mount.instance}</b>, tenant
+            </>
+          )}{" "}
+          <b>{tenant}</b>
+          {mount?.scopes.every((scope) => scope.endsWith("read")) && ", read-only API key"}
         </p>
       )}
+      {target.canSwitchTenants && (
+        <Fold title="Switch tenant">
+          <TenantPicker kv={kv} />
+        </Fold>
+      )}
+      <Alerts token={token} target={target} />
       <nav class="tabs" aria-label="Patterns">
         {servedPatterns.map((id) => (
           <a

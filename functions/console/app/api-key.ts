@@ -72,6 +72,6 @@ export async function isKeyAccepted(candidateKey: string): Promise<boolean> {
  */
 function takeKeyFromUrl(): string | null {
   const candidateKey = new URLSearchParams(location.hash.slice(1)).get("key");
-  if (candidateKey !== null) history.replaceState(null, "", location.pathname);
+  if (candidateKey !== null) history.replaceState(null, "", location.pathname + location.search);
   return candidateKey;
 }

@@ -8,20 +8,19 @@ export type AnyCall = (route: Route, input?: Input) => ReturnType<Client["reques
 interface ExactClientOptions {
   readonly url: string;
   readonly key: string;
+  readonly tenant?: string;
   /** Once this signal is aborted, requests are sent with `keepalive` and may outlive the page. */
   readonly closed?: AbortSignal | undefined;
   readonly credentials?: RequestCredentials | undefined;
 }
 
 export function createExactClient({
-  url,
-  key,
   closed,
   credentials = "same-origin",
+  ...options
 }: ExactClientOptions): Client {
   const client = createClient({
-    url,
-    key,
+    ...options,
     fetch: async (url, init) =>
       withCachedBody(
         await fetch(url, { ...init, credentials, keepalive: closed?.aborted ?? false }),

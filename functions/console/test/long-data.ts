@@ -1,6 +1,8 @@
 /** @module Long names and values for every data view, and a check of how a page lays them out. */
+
+import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { vi } from "vitest";
+import { expect, vi } from "vitest";
 import type { Client } from "../../../shared/client/index.ts";
 import { unwrap } from "../view/unwrap.ts";
 import { WAIT_MS } from "./in-browser.ts";
@@ -128,4 +130,15 @@ const LAYOUT_FAULTS = `{
 /** Lists whatever scrolls sideways, and the table cells that break into very short lines. An ID must not break at all. */
 export function layoutFaults(page: Page): Promise<string[]> {
   return page.evaluate(LAYOUT_FAULTS);
+}
+
+/** Checks the page on a phone and a laptop. Set `SCREENSHOTS` to a folder to keep a picture of each. */
+export async function checkLayout(page: Page, name: string): Promise<void> {
+  const folder = process.env["SCREENSHOTS"];
+  for (const size of [PHONE, LAPTOP]) {
+    await page.setViewportSize(size);
+    if (folder)
+      await page.screenshot({ path: join(folder, `${name}-${size.width}.png`), fullPage: true });
+    expect.soft(await layoutFaults(page), `at ${size.width} px`).toEqual([]);
+  }
 }

@@ -1,7 +1,7 @@
 /**
  * @module
  * The messages of an app whose emails fail, in a real browser: through the app's tooling mount, and in the service's own
- * console. Set `SCREENSHOTS` to a folder to keep a picture of each view.
+ * console.
  */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -16,7 +16,7 @@ import { type Client, createClient } from "../../../shared/client/index.ts";
 import { unwrap } from "../view/unwrap.ts";
 import { press } from "./data-steps.ts";
 import { useConsole, violations, WAIT_MS } from "./in-browser.ts";
-import { LAPTOP, layoutFaults, PHONE } from "./long-data.ts";
+import { checkLayout, PHONE } from "./long-data.ts";
 
 const DELAYED_PAGES = Number(process.env["DELAYED_PAGES"] ?? 11);
 const ERROR = "550 The mailbox <b>ann@example.com</b> is full";
@@ -33,15 +33,6 @@ const APP = `
   });
   export default new Hono().route("/_kv", tooling({ patterns: [lineStreams] }));
 `;
-
-async function checkLayout(page: Page, name: string): Promise<void> {
-  const folder = process.env["SCREENSHOTS"];
-  for (const size of [PHONE, LAPTOP]) {
-    await page.setViewportSize(size);
-    if (folder) await page.screenshot({ path: join(folder, `${name}-${size.width}.png`) });
-    expect.soft(await layoutFaults(page), `at ${size.width} px`).toEqual([]);
-  }
-}
 
 describe("a queue in the console", { tags: "browser" }, () => {
   const { dataDir, started, newPage, open } = useConsole();

@@ -1,8 +1,9 @@
-/** @module Forwards one API call of the console's page to the Worker, with the API key in place of the page's token. */
+/** @module Sends the console's requests to the Worker. The page's API calls get the API key in place of their token. */
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
 import {
   describeRefusal,
+  fetchPastErrorPages,
   fetchWithToken,
   readRefusal,
 } from "../../command-support/target-fetch.ts";
@@ -17,10 +18,14 @@ export interface ConsoleResponse {
 interface ForwardOptions {
   readonly target: Target;
   readonly tenant: string | undefined;
+  readonly canListTenants: boolean;
   /** Path and query string, relative to the target's base URL. */
   readonly path: string;
   readonly signal: AbortSignal;
 }
+
+export const TENANTS_PATH = "/tenants";
+const GET_TIMEOUT_MS = 15_000;
 
 /** Cookies are not forwarded in either direction, because browsers share them between all ports of localhost. */
 const REQUEST_HEADERS = /^(?:content-type|idempotency-key|if-match|if-none-match|kv-(?!tenant).*)$/;
@@ -28,14 +33,18 @@ const RESPONSE_HEADERS = /^(?:age|content-type|etag|idempotency-replayed|retry-a
 
 export async function forward(
   request: IncomingMessage,
-  { target, tenant, path, signal }: ForwardOptions,
+  { target, tenant, canListTenants, path, signal }: ForwardOptions,
 ): Promise<ConsoleResponse> {
   // Parsing resolves `..`, which could otherwise send the API key to the app's own routes.
   const url = new URL(target.url + path).href;
-  if (!target.patterns.some((id) => url.startsWith(`${target.url}/${id}/`))) {
+  const { method = "GET" } = request;
+  const isTenantList = method === "GET" && url.split("?", 1)[0] === target.url + TENANTS_PATH;
+  if (
+    !(isTenantList && canListTenants) &&
+    !target.patterns.some((id) => url.startsWith(`${target.url}/${id}/`))
+  ) {
     return problem(404, "not_found", "This path belongs to no pattern that the Worker serves.");
   }
-  const { method = "GET" } = request;
   const headers = Object.entries(request.headers).flatMap(([name, value]) =>
     REQUEST_HEADERS.test(name) ? [[name, String(value)] as const] : [],
   );
@@ -53,6 +62,33 @@ export async function forward(
       signal,
     });
     return await toConsoleResponse(response, target);
+  } catch (error) {
+    throw unreachableError(url, error);
+  }
+}
+
+/**
+ * Sends a request of the console's own. Returns null if the response is from the app or a proxy, and not the library.
+ *
+ * @throws TargetError if there is no response
+ */
+export async function getFromWorker(
+  url: string,
+  { key, tenant }: { readonly key?: string; readonly tenant?: string | undefined } = {},
+): Promise<{ readonly status: number; readonly text: string } | null> {
+  try {
+    const response = await fetchPastErrorPages(url, {
+      headers: {
+        ...(key !== undefined && { Authorization: `Bearer ${key}` }),
+        ...(tenant !== undefined && { "Kv-Tenant": tenant }),
+      },
+      redirect: "manual",
+      signal: AbortSignal.timeout(GET_TIMEOUT_MS),
+    });
+    if (response.headers.has("Kv-Request-Id"))
+      return { status: response.status, text: await response.text() };
+    await response.body?.cancel();
+    return null;
   } catch (error) {
     throw unreachableError(url, error);
   }

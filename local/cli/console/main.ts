@@ -22,7 +22,7 @@ const { options } = readCommandLine({
     tenant: {
       kind: "text",
       value: "NAME",
-      help: "a tenant other than the API key's own. Needs the operator scope",
+      help: "show only this tenant. Any but the API key's own needs the operator scope",
       problem: (name) => (PLAIN_NAME.test(name) ? null : PLAIN_NAME_RULE),
     },
     port: {
@@ -34,6 +34,7 @@ const { options } = readCommandLine({
     data: { kind: "text", value: "DIR", help: `as for ${commandText("start")}` },
   },
   more: `The Worker needs the mount from edge-kv-patterns/tooling. The key's scopes decide what you can change: read only browses.
+If the key lists the operator scope, you can switch tenants on the page, unless you pass --tenant.
 The key stays in this process. The printed link has a token instead, which is valid until the command ends.
 Exit code: 0 stopped, ${EXIT.failed} the Worker or the port cannot be used, ${EXIT.usage} invalid arguments.`,
 });

@@ -2,11 +2,12 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { beforeAll, describe, it } from "vitest";
+import { beforeAll, describe, it, onTestFinished } from "vitest";
 import { findTarget } from "../target/find-target.ts";
 import { startConsole } from "./server.ts";
 
 const key = "the-api-key";
+const ALERT = { cause: "dead_letters", detail: "A group has dead letters." };
 const BOARDS = "/api/leaderboard/boards";
 
 /**
@@ -18,11 +19,19 @@ const worker = createServer((incoming, response) => {
   received.push(incoming);
   const { url = "", headers } = incoming;
   if (url.includes("moved")) response.writeHead(307, { Location: "/elsewhere" }).end();
-  else if (url.includes("crash")) response.writeHead(500).end(JSON.stringify(headers));
+  else if (url.includes("crash") || url === "/metrics")
+    response.writeHead(500).end(JSON.stringify(headers));
   else {
     const own = { "Kv-Request-Id": "1", "Content-Type": "application/json" };
+    const body = {
+      patterns: ["leaderboard"],
+      tenant: "main",
+      scopes: ["operator"],
+      callerTenant: headers["kv-tenant"],
+      alarms: [ALERT],
+    };
     const unwanted = { "Set-Cookie": "a=b", "Access-Control-Allow-Origin": "*" };
-    response.writeHead(200, { ...own, ...unwanted }).end('{"patterns":["leaderboard"]}');
+    response.writeHead(200, { ...own, ...unwanted }).end(JSON.stringify(body));
   }
 });
 
@@ -89,10 +98,48 @@ describe("the console's server", () => {
       ["/", { Host: "127.0.0.1.rebound.example" }, 403],
       [BOARDS, { ...signedIn, Origin: "http://127.0.0.1:1" }, 403],
       [BOARDS, { ...signedIn, Origin: "null" }, 403],
+      ["/alerts", {}, 401],
+      ["/api/tenants", signedIn, 404],
       ["/api/leaderboard/%2e%2e/../admin", signedIn, 404],
     ] as const) {
       expect([(await get(path, headers)).status, received.length], path).toEqual([status, 0]);
     }
+  });
+
+  it("forwards only GET /tenants beyond the patterns if it can switch tenants", async ({
+    expect,
+  }) => {
+    const unpinned = await startConsole({ url, key });
+    onTestFinished(unpinned.close);
+    const [origin, token] = unpinned.link.split("/#key=");
+    const headers = { Authorization: `Bearer ${token}` };
+    await fetch(`${origin}/target`, { headers });
+    received.length = 0;
+    for (const path of [
+      "tenants?cursor=1",
+      "tenants/",
+      "tenants-x",
+      "validate",
+      "metrics",
+      "health/ready",
+    ]) {
+      for (const method of ["GET", "POST"])
+        await fetch(`${origin}/api/${path}`, { method, headers });
+    }
+    expect(received.map(({ method, url }) => `${method} ${url}`)).toEqual([
+      "GET /_kv/tenants?cursor=1",
+    ]);
+  });
+
+  it("sends the API key neither to the health check nor to the app's own /metrics", async ({
+    expect,
+  }) => {
+    await get("/target", signedIn);
+    expect(JSON.parse((await get("/alerts", signedIn)).body)).toEqual([{ ...ALERT, groups: [] }]);
+    expect(received.map(({ url, headers }) => [url, headers.authorization])).toEqual([
+      ["/health/ready", undefined],
+      ["/metrics", undefined],
+    ]);
   });
 
   it("keeps the API key out of the page, and the page out of frames", async ({ expect }) => {

@@ -14,6 +14,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { extname, join } from "node:path";
 import {
+  CONSOLE_ALERTS_PATH,
   CONSOLE_API_PATH,
   CONSOLE_TARGET_PATH,
   type ConsoleTarget,
@@ -21,7 +22,9 @@ import {
 import { IS_PACKAGE, ROOT } from "../../command-support/install-location.ts";
 import { buildConsole } from "../../stack/supervisor/console-files.ts";
 import { type Address, findTarget, type Target, TargetError } from "../target/find-target.ts";
+import { readAlerts } from "./alerts.ts";
 import { type ConsoleResponse, forward, problem } from "./forward.ts";
+import { findTenantAccess, type TenantAccess } from "./tenant-access.ts";
 
 // The console's static files are held in memory, so a request can never name a file on disk.
 
@@ -59,7 +62,7 @@ async function readPages(dir: string): Promise<ReadonlyMap<string, ConsoleRespon
 export interface ConsoleOptions extends Address {
   /** Default: any free port. */
   readonly port?: number | undefined;
-  /** The tenant to browse. Defaults to the API key's own; any other requires the `operator` scope. */
+  /** Pins the console to one tenant. Any but the API key's own requires the `operator` scope. */
   readonly tenant?: string | undefined;
 }
 
@@ -92,19 +95,24 @@ const SECURITY_HEADERS = {
  */
 export async function startConsole({
   port = 0,
-  tenant,
+  tenant: pinned,
   ...address
 }: ConsoleOptions): Promise<RunningConsole> {
   const pages = await loadPages();
   const token = randomBytes(32).toString("base64url");
-  let target: Target | undefined;
+  let target: (Target & TenantAccess) | undefined;
+
+  async function connect(): Promise<Target & TenantAccess> {
+    const found = await findTarget(address);
+    return { ...found, ...(await findTenantAccess(found, pinned)) };
+  }
 
   async function handle(request: IncomingMessage, signal: AbortSignal): Promise<ConsoleResponse> {
     const { url: path = "", method, headers } = request;
     if (!isSameOriginRequest(request)) {
       return problem(403, "forbidden", "The console accepts requests only from its own page.");
     }
-    const page = method === "GET" ? pages.get(path) : undefined;
+    const page = method === "GET" ? pages.get(path.startsWith("/?") ? "/" : path) : undefined;
     if (page !== undefined) return page;
     if (!constantTimeEquals(headers.authorization ?? "", `Bearer ${token}`)) {
       const detail = "You are not signed in. Open the link that the command printed.";
@@ -112,17 +120,19 @@ export async function startConsole({
     }
     if (path === CONSOLE_TARGET_PATH) {
       // Look the target up again on each page load, because a pattern may have been added to the Worker.
-      target = await findTarget(address);
-      const { url, patterns } = target;
-      const mount = target.mount && { ...target.mount, tenant: tenant ?? target.mount.tenant };
-      const body = JSON.stringify({ url, patterns, mount } satisfies ConsoleTarget);
-      return { status: 200, headers: { "Content-Type": "application/json" }, body };
+      target = await connect();
+      const { url, patterns, mount, tenant, canSwitchTenants } = target;
+      return json({ url, patterns, mount, tenant, canSwitchTenants } satisfies ConsoleTarget);
     }
+    target ??= await connect();
+    if (path === CONSOLE_ALERTS_PATH && method === "GET")
+      return json(await readAlerts(target, pinned));
     if (!path.startsWith(`${CONSOLE_API_PATH}/`)) return problem(404, "not_found", "Not found.");
-    target ??= await findTarget(address);
     return await forward(request, {
       target,
-      tenant,
+      // Each request names its tenant, so tabs are independent. The Worker checks that the key may use it.
+      tenant: pinned ?? headers["kv-tenant"]?.toString(),
+      canListTenants: target.canSwitchTenants,
       path: path.slice(CONSOLE_API_PATH.length),
       signal,
     });
@@ -147,6 +157,14 @@ export async function startConsole({
       server.closeAllConnections();
       await closed;
     },
+  };
+}
+
+function json(body: unknown): ConsoleResponse {
+  return {
+    status: 200,
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify(body),
   };
 }
 

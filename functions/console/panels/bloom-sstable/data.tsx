@@ -13,6 +13,7 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
 import { Facts, Fold, formatCount, Table } from "../../view/data/layout-parts.tsx";
+import { useScope } from "../../view/data/viewed-target.ts";
 import { formatSize } from "../../view/format.ts";
 import { unwrap } from "../../view/unwrap.ts";
 
@@ -66,10 +67,12 @@ function Health({ kv, store }: StoreProps) {
       <div class="actions">
         <Command
           label="Flush the memtable"
+          scope="admin"
           run={() => kv.request(`POST ${STORE}/flush`, { path })}
         />
         <Command
           label="Compact all tables"
+          scope="admin"
           description={`All tables of ${store} are rewritten. This reclaims the space of deleted and overwritten values, and loses nothing. Requests are still served, but may be slower until it finishes.`}
           run={() => compact(false)}
           done="Started."
@@ -79,6 +82,7 @@ function Health({ kv, store }: StoreProps) {
       <Fold title="If data is corrupt and you cannot rewrite it">
         <Command
           label="Drop the corrupt data"
+          scope="admin"
           isHarmful
           description={`${store} continues without the corrupt data. Affected keys revert to their previous value or disappear, and deleted keys may reappear. This cannot be undone.`}
           run={() => compact(true)}
@@ -156,6 +160,7 @@ function Verify({ kv, store }: StoreProps) {
       checked.value = all;
     }
   };
+  if (!useScope("admin")) return null;
   const { blocks = 0, corrupt = [], cursor } = checked.value ?? {};
   return (
     <>

@@ -73,6 +73,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
             actions={({ id }) => (
               <Command
                 label={`Remove ${id}`}
+                scope="operator"
                 isHarmful
                 description={`The ring copies all data of ${id} to other nodes and then stops using it. Reads and writes continue.`}
                 run={() => kv.request("DELETE /coordinator-ring/nodes/{id}", { path: { id } })}
@@ -82,6 +83,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
           <div class="actions">
             <Command
               label="Add a node"
+              scope="operator"
               fields={{ id: { label: "Its id in REDIS_NODES" } }}
               run={(text) =>
                 kv.request("POST /coordinator-ring/nodes", { body: { id: text("id").trim() } })
@@ -90,6 +92,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
             {lost > 0 && (
               <Command
                 label="Accept the data loss"
+                scope="operator"
                 isHarmful
                 description={`${lost} partitions have lost their data on two nodes. They will be served again from the third node. Anything missing there is lost.`}
                 run={() =>

@@ -120,6 +120,7 @@ function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" |
           {state !== "free" && (
             <Command
               label="Force release"
+              scope="admin"
               isHarmful
               description={`The holder of ${name} loses it immediately, but finds out only at its next heartbeat. Until then, only the fencing token stops it from writing. ${waiters[0]?.owner ?? "The next caller"} gets the lock. This cannot be undone.`}
               run={() => forceRelease(fence)}

@@ -146,12 +146,14 @@ function StoredBoard({
         <div class="actions">
           <Command
             label="Remove all entries"
+            scope="admin"
             isHarmful
             description={`All scores on ${board} are removed from all rankings. This cannot be undone. The board remains and accepts new scores.`}
             run={() => kv.request(`POST ${BOARD}/reset`, { path })}
           />
           <Command
             label={`Delete ${board}`}
+            scope="admin"
             isHarmful
             description={`The board ${board} is deleted with all its entries. This cannot be undone. Submissions are rejected until it is created again.`}
             run={() => kv.request(`DELETE ${BOARD}`, { path })}

@@ -99,6 +99,7 @@ function Topic({ kv, topic }: TopicProps) {
             />
             <Command
               label={`Delete ${topic}`}
+              scope="admin"
               isHarmful
               description={`The topic ${topic} will be deleted with its ${formatCount(length, "message")} and ${formatCount(groups.length, "group")}. This cannot be undone.`}
               run={() => kv.request(`DELETE ${TOPIC}`, { path })}

@@ -66,6 +66,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
               pending > 0 && (
                 <Command
                   label={`Catch up ${node} now`}
+                  scope="operator"
                   description={`${node} gets the newest version of ${pending} keys now, instead of in the background. Reads and writes continue.`}
                   run={() =>
                     trackOperation(
@@ -98,6 +99,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
       <div class="actions">
         <Command
           label="Compare all records"
+          scope="operator"
           description="Every record is read on all three nodes and repaired where it is missing or stale. Reads and writes continue. This costs a few Redis commands per record."
           run={() => trackOperation(kv.request("POST /quorum-consistency/repair", { body: {} }))}
           done="Started."
@@ -110,6 +112,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
         </p>
         <Command
           label="Delete all keys"
+          scope="operator"
           isHarmful
           description="All keys of quorum-consistency are deleted on all nodes, for all users of this service. They cannot be restored."
           run={() =>

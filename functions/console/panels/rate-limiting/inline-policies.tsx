@@ -81,6 +81,7 @@ export function InlinePolicy({ kv, listed }: KvProps & { readonly listed: Listed
           <div class="actions">
             <Command
               label="Enter the limit"
+              scope="read"
               button="Apply"
               fields={{ limit: { label: "The limit in your code", kind: "number" } }}
               run={(text) => {
@@ -98,6 +99,7 @@ export function InlinePolicy({ kv, listed }: KvProps & { readonly listed: Listed
           <div class="actions">
             <Command
               label="Enter the time zone"
+              scope="read"
               button="Apply"
               fields={{ zone: { label: "The time zone in your code", value: policy.timeZone } }}
               run={(text) => applyPolicy({ ...policy, timeZone: text("zone") })}

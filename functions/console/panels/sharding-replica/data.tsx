@@ -54,6 +54,7 @@ export function Data({ kv }: DataProps) {
           </p>
           <Command
             label="Accept the loss"
+            scope="operator"
             isHarmful
             description="Slots whose data is lost are served again, as if their keys had never existed. Slots that still have their data stay as they are. This cannot be undone."
             run={() => kv.request("POST /sharding-replica/bootstrap", { body: { discard: true } })}
@@ -95,6 +96,7 @@ function Shards({ kv }: KvProps) {
                 {slots > 0 && !shards.some(isMoving) && (
                   <Command
                     label={`Remove ${id}`}
+                    scope="operator"
                     isHarmful
                     description={`All slots of ${id} move to the other shards, with all their keys. ${MIGRATION_NOTE}`}
                     run={() => kv.request("DELETE /sharding-replica/shards/{id}", { path: { id } })}
@@ -107,6 +109,7 @@ function Shards({ kv }: KvProps) {
           <div class="actions">
             <Command
               label="Add a shard"
+              scope="operator"
               description={`It takes an equal share of the slots from the other shards, with all their keys. ${MIGRATION_NOTE}`}
               fields={{
                 id: {
@@ -134,6 +137,7 @@ function FailOver({ kv, id, primary }: KvProps & Pick<Shard, "id" | "primary">) 
   return (
     <Command
       label={`Fail over ${id}`}
+      scope="operator"
       isHarmful
       description={`The most up-to-date replica of ${id} becomes its primary. The old primary ${risk}`}
       run={() =>
@@ -184,6 +188,7 @@ function MigrationStatus({ kv }: KvProps) {
             {REVERSIBLE_PHASES.has(phase) && (
               <Command
                 label="Undo the migration"
+                scope="operator"
                 description="All slots go back to where they were. What was written in the meantime is kept."
                 run={() =>
                   kv.request("POST /sharding-replica/migrations/{migration}/rollback", { path })

@@ -2,8 +2,10 @@
 import { signal, useSignal } from "@preact/signals";
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import type { Scope } from "../../../../shared/config/scopes-and-tenants.ts";
 import { currentRoute, linkTo } from "../../app/hash-route.ts";
 import { type LoadResult, refresh } from "./data-loader.tsx";
+import { useScope, ViewedTarget } from "./viewed-target.ts";
 
 /** The route of the enclosing list or selected entry. */
 export const RouteContext = createContext<readonly string[] | null>(null);
@@ -27,6 +29,8 @@ export interface CommandProps<Name extends string, Data> {
   /** The label of the dialog's submit button. Default: `label`. */
   readonly button?: string;
   readonly isHarmful?: boolean;
+  /** The button is hidden if the API key is known to lack this scope. Default: `write`. */
+  readonly scope?: Scope;
   /** Performs the change. A returned problem or a thrown error is shown to the user. */
   readonly run: (text: FieldReader<Name>) => Promise<LoadResult<Data>>;
   /** The success message. */
@@ -65,6 +69,7 @@ export function Notice() {
 
 export function Command<Name extends string, Data>(props: CommandProps<Name, Data>) {
   const enclosingRoute = useContext(RouteContext) ?? [];
+  const isAllowed = useScope(props.scope ?? "write");
   // A snapshot of the props at the time of the click, so that a reload cannot change what the user is confirming.
   const pending = useSignal<typeof props | null>(null);
   const isBusy = useSignal(false);
@@ -112,6 +117,7 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
     if (props.description === undefined && props.fields === undefined) void perform(props);
     else pending.value = props;
   };
+  if (!isAllowed) return null;
   const dialogProps = pending.value;
   return (
     <>
@@ -136,7 +142,7 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
 }
 
 function renderDialogForm<Name extends string, Data>(
-  { label, description, fields, button, isHarmful }: CommandProps<Name, Data>,
+  { label, description, fields, button, isHarmful, scope }: CommandProps<Name, Data>,
   problem: ComponentChildren,
   onConfirm: (form: HTMLFormElement) => void,
 ) {
@@ -148,6 +154,13 @@ function renderDialogForm<Name extends string, Data>(
       }}
     >
       <h2>{label}</h2>
+      {scope === "operator" ? (
+        <p>
+          <b>This affects all tenants.</b>
+        </p>
+      ) : (
+        <AffectedTenant />
+      )}
       {description !== undefined && <p>{description}</p>}
       {Object.entries<Field>(fields ?? {}).map(renderField)}
       {problem}
@@ -167,6 +180,12 @@ function renderDialogForm<Name extends string, Data>(
       </div>
     </form>
   );
+}
+
+function AffectedTenant() {
+  const target = useContext(ViewedTarget);
+  if (target === null) return null;
+  return <p>Tenant: {target.tenant === null ? "the API key's own" : <b>{target.tenant}</b>}</p>;
 }
 
 function renderField([name, { label, value, kind, isOptional }]: readonly [string, Field]) {

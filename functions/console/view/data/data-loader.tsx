@@ -39,10 +39,18 @@ export interface LoadedProps<Data> {
   readonly pollDelayMs?: (data: Data) => number | undefined;
   /** The data is reloaded when this value changes. Unlike a new `key`, it keeps the old data and the focus meanwhile. */
   readonly reloadsOn?: unknown;
+  /** Shows nothing until the data arrives. For data that is usually empty. */
+  readonly isQuiet?: boolean;
   readonly children: (data: Data) => ComponentChildren;
 }
 
-export function Loaded<Data>({ load, pollDelayMs, reloadsOn, children }: LoadedProps<Data>) {
+export function Loaded<Data>({
+  load,
+  pollDelayMs,
+  reloadsOn,
+  isQuiet,
+  children,
+}: LoadedProps<Data>) {
   const lastResult = useSignal<LoadResult<Data>>({});
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
@@ -68,7 +76,8 @@ export function Loaded<Data>({ load, pollDelayMs, reloadsOn, children }: LoadedP
   const outerError = useContext(OuterError);
   const { data, error } = lastResult.value;
   const isRepeated = data !== undefined && error?.code === outerError;
-  if (data === undefined && error === undefined) return <p class="soft">Loading …</p>;
+  if (data === undefined && error === undefined)
+    return isQuiet ? null : <p class="soft">Loading …</p>;
   return (
     <OuterError.Provider value={error?.code ?? outerError}>
       {error !== undefined && !isRepeated && (
