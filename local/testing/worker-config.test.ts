@@ -12,7 +12,7 @@ it.for([".dev.vars", ".env"])("hides the user's vars and %s from the tests", (na
   });
   const original = join(dir, "wrangler.toml");
   const variables = (path: string) =>
-    unstable_getMiniflareWorkerOptions(path).workerOptions.bindings;
+    unstable_getMiniflareWorkerOptions(path).workerOptions["bindings"];
   expect(variables(original)).toEqual({ LOCK_STORE: "redis", RATE_LIMIT_STORE: "redis" });
   expect(variables(writeTestConfig(original, { dir: createTempDir() }))).toEqual({});
 });
