@@ -12,6 +12,7 @@ import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
 import type { Manifest } from "../../../shared/tooling.ts";
 import type { TransferOptions } from "./export-file.ts";
+import type { MissingSettings } from "./missing-databases.ts";
 import { type AdapterOptions, ServiceFailed } from "./pattern-adapter.ts";
 import {
   createTransfer,
@@ -31,6 +32,8 @@ export interface BackupOptions extends TransferOptions {
   readonly keyTenant?: string | undefined;
   /** The manifest of the target, if it is a Worker's tooling mount rather than the full service. */
   readonly mount?: Manifest | null;
+  /** The patterns that must not be called, because the target has no database for them. */
+  readonly missingSettings?: MissingSettings | undefined;
   /** The tenants to include, or null for all. */
   readonly tenants: readonly string[] | null;
   readonly patterns: readonly ExportablePattern[] | null;
@@ -101,7 +104,8 @@ export function writeIndex(
 
 export function createFileTransfer(
   { clientOf, log }: BackupOptions,
-  source: Source & Pick<AdapterOptions, "legacyBackupAtMs" | "onKept" | "needsSnapshot">,
+  source: Source &
+    Pick<AdapterOptions, "legacyBackupAtMs" | "onKept" | "needsSnapshot" | "inBoardSlot">,
 ): FileTransfer {
   const { tenant } = source;
   const notify = (sentence: string) => log(`Tenant ${tenant}: ${sentence}`);

@@ -2,8 +2,31 @@
 
 /** How many stores are exported or restored at a time. */
 export const STORE_CONCURRENCY = 8;
-/** How many boards are exported or imported at a time. */
+/** How many tenants are exported at a time. */
+export const TENANT_CONCURRENCY = 8;
+/** How many boards are exported or imported at a time, across all tenants. */
 export const BOARD_CONCURRENCY = 16;
+
+/** Runs `work` once a slot is free. */
+export type InSlot = <Result>(work: () => Promise<Result>) => Promise<Result>;
+
+/** Creates a limit that several pools share. Once `signal` aborts, work that has not started throws its reason. */
+export function createSlots(count: number, signal: AbortSignal): InSlot {
+  const waiting: (() => void)[] = [];
+  let free = count;
+  return async (work) => {
+    if (free > 0) free -= 1;
+    else await new Promise<void>((resolve) => waiting.push(resolve));
+    try {
+      signal.throwIfAborted();
+      return await work();
+    } finally {
+      const wakeNext = waiting.shift();
+      if (wakeNext) wakeNext();
+      else free += 1;
+    }
+  };
+}
 
 /** Returns a function that gives each file its own `onProgress`, and reports the total of all files. */
 export function sumProgress(onTotal: (records: number) => void) {

@@ -13,7 +13,12 @@ import {
   servedPatterns,
   type TransferResult,
 } from "./backup-folder.ts";
-import { STORE_CONCURRENCY } from "./concurrently.ts";
+import {
+  BOARD_CONCURRENCY,
+  createSlots,
+  STORE_CONCURRENCY,
+  TENANT_CONCURRENCY,
+} from "./concurrently.ts";
 import { PathTakenError, withExportLock } from "./export-lock.ts";
 import { openPartialBackup, type PartialBackup } from "./partial-backup.ts";
 import { ServiceFailed } from "./pattern-adapter.ts";
@@ -62,12 +67,15 @@ async function exportPatterns(
   partial: PartialBackup,
 ): Promise<TransferResult> {
   const { file: folder, signal } = backup;
-  const tenants = new Set(backup.tenants ?? (await listTenants(backup.clientOf())));
+  const tenants = new Set(backup.tenants ?? (await findTenants(backup)));
   const patterns = backup.patterns ?? servedPatterns(backup);
   for (const pattern of new Set(patterns)) {
     const sources = [...tenants].map((tenant) => ({ tenant, pattern, store: "" }));
-    if (pattern === "bloom-sstable") await addStores(partial, await findStores(backup, sources));
-    else for (const source of sources) await addIfConfigured(backup, partial, source);
+    const missing = backup.missingSettings?.get(pattern);
+    if (missing !== undefined) backup.log(skipNotice(pattern, missing));
+    else if (pattern === "bloom-sstable")
+      await addStores(partial, await findStores(backup, sources));
+    else await addTenants(backup, partial, sources);
   }
   if (signal.aborted)
     return { isComplete: false, text: `The backup in ${folder} is not complete.` };
@@ -85,20 +93,36 @@ function failExport(source: Source, error: unknown): never {
   throw new Error(`${formatFailure(source, error)} No backup was written.`);
 }
 
-async function addIfConfigured(backup: BackupOptions, partial: PartialBackup, source: Source) {
-  try {
-    await partial.add(source);
-  } catch (error) {
-    const missing = missingDatabaseSetting(error);
-    if (missing === undefined || (await isPartlyConfigured(backup, missing)))
+const skipNotice = (pattern: string, setting: string) =>
+  `Skipping ${pattern}: ${setting} is not set.`;
+
+/** Exports one pattern of each tenant. A failure stops the other tenants after their current step. */
+async function addTenants(
+  backup: BackupOptions,
+  partial: PartialBackup,
+  sources: readonly Source[],
+) {
+  const failure = new AbortController();
+  const signal = AbortSignal.any([backup.signal, failure.signal]);
+  const inBoardSlot = createSlots(BOARD_CONCURRENCY, signal);
+  await forEachConcurrently(sources, TENANT_CONCURRENCY, async (source) => {
+    try {
+      await partial.add(source, { signal, inBoardSlot });
+    } catch (error) {
+      if (signal.aborted && error === signal.reason) return;
+      // The target may have been unable to say beforehand which databases it has.
+      const missing = missingDatabaseSetting(error);
+      if (missing !== undefined && !(await isPartlyConfigured(backup, missing)))
+        return backup.log(skipNotice(source.pattern, missing));
+      failure.abort();
       failExport(source, error);
-    backup.log(`Skipping ${source.pattern}: ${missing} is not set.`);
-  }
+    }
+  });
 }
 
 async function findStores({ clientOf, signal }: BackupOptions, owners: readonly Source[]) {
   const stores: Source[] = [];
-  await forEachConcurrently(owners, STORE_CONCURRENCY, async (owner) => {
+  await forEachConcurrently(owners, TENANT_CONCURRENCY, async (owner) => {
     if (signal.aborted) return;
     const names = await listStores(clientOf(owner.tenant)).catch((error) =>
       failExport(owner, error),
@@ -165,32 +189,63 @@ async function isPartlyConfigured(
 }
 
 /** Throws if a tenant that the user named has no records and does not exist. */
-async function assertTenantsExist(
-  { tenants, clientOf }: BackupOptions,
-  files: readonly IndexedFile[],
-) {
-  const emptyTenants = (tenants ?? []).filter(
-    (name) => !files.some(({ tenant, records }) => tenant === name && records > 0),
-  );
-  const existingTenants = emptyTenants.length > 0 ? await listTenants(clientOf()) : [];
-  const unknown = emptyTenants.find((name) => !existingTenants.includes(name));
-  if (unknown === undefined) return;
+async function assertTenantsExist(backup: BackupOptions, files: readonly IndexedFile[]) {
+  const unconfirmed = new Set(backup.tenants);
+  for (const { tenant, store, records } of files)
+    if (records > 0 || store !== "") unconfirmed.delete(tenant);
+  if (unconfirmed.size === 0) return;
+  try {
+    for await (const tenant of readTenants(backup.clientOf())) {
+      unconfirmed.delete(tenant);
+      if (unconfirmed.size === 0) return;
+    }
+  } catch (error) {
+    // A database outage must not cost the stores of the other tenants.
+    if (!(error instanceof ServiceFailed && hasOnlyStores(backup) && files.length > 0)) throw error;
+    return backup.log(
+      `Warning: no stores were found for ${[...unconfirmed].join(", ")}. Check the spelling, because the tenants could not be listed. ${error.message}`,
+    );
+  }
+  const [unknown] = unconfirmed;
   throw new Error(
     `No data was found for the tenant ${unknown}. Check the spelling. No backup was written.`,
   );
 }
 
-async function listTenants(
-  client: TargetClient,
-  filter: { readonly with?: "stores" } = {},
-): Promise<string[]> {
+const hasOnlyStores = (backup: BackupOptions) =>
+  (backup.patterns ?? servedPatterns(backup)).every((pattern) => pattern === "bloom-sstable");
+
+/** The full list of tenants needs Redis and Postgres, so a backup of stores alone avoids it. */
+async function findTenants(backup: BackupOptions): Promise<string[]> {
+  const { clientOf, keyTenant } = backup;
+  if (!hasOnlyStores(backup)) return await listTenants(clientOf());
+  const tenants = await listTenants(clientOf(), { with: "stores" }).catch(
+    (error: ServiceFailed) => {
+      if (!mayBeUnsupported("tenantsWithStores", error)) throw error;
+      return listTenants(clientOf());
+    },
+  );
+  // The list is also empty if the stores' Durable Object is not bound. Listing one tenant's stores reveals that.
+  return tenants.length === 0 && keyTenant !== undefined ? [keyTenant] : tenants;
+}
+
+interface TenantFilter {
+  readonly with?: "stores";
+}
+
+async function listTenants(client: TargetClient, filter?: TenantFilter): Promise<string[]> {
   const tenants = new Set<string>();
+  for await (const tenant of readTenants(client, filter)) tenants.add(tenant);
+  return [...tenants].sort();
+}
+
+/** The tenants of the API keys come first, and need no database. A tenant can appear several times. */
+async function* readTenants(client: TargetClient, filter?: TenantFilter): AsyncGenerator<string> {
   for (let cursor: string | null = "0"; cursor !== null; ) {
     const query: { cursor: string } = { ...filter, cursor };
     const { data, error } = await client.request("GET /tenants", { query });
     if (data === undefined) throw new ServiceFailed(error);
-    for (const tenant of data.tenants) tenants.add(tenant);
+    yield* data.tenants;
     cursor = data.cursor;
   }
-  return [...tenants].sort();
 }

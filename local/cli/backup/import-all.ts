@@ -18,6 +18,7 @@ import {
   type TransferResult,
 } from "./backup-folder.ts";
 import { STORE_CONCURRENCY, sumProgress } from "./concurrently.ts";
+import { noDatabaseMessage } from "./missing-databases.ts";
 import { type AdapterOptions, ServiceFailed } from "./pattern-adapter.ts";
 import { EXPORTABLE_PATTERNS } from "./patterns/patterns.ts";
 import { clearStore } from "./patterns/stores.ts";
@@ -96,15 +97,22 @@ export async function restoreFiles(
   // Restore definitions first, because running applications need them.
   for (const pattern of EXPORTABLE_PATTERNS.toReversed()) {
     const own = files.filter((file) => file.pattern === pattern);
-    if (servedPatterns(backup).includes(pattern))
+    const obstacle = findObstacle(backup, pattern);
+    if (obstacle === null)
       await forEachConcurrently(own, pattern === "bloom-sstable" ? STORE_CONCURRENCY : 1, restore);
-    else if (own.length > 0)
-      failures.push({ pattern, text: notServedMessage(pattern), isDown: true });
+    else if (own.length > 0) failures.push({ pattern, text: obstacle, isDown: true });
     failures.push(...describeSkipped(pattern, skipped));
   }
   if (!backup.signal.aborted) return conclude(backup, files, report);
   const warning = backup.isReplacing ? " Some stores may be empty, so keep writers paused." : "";
   return { isComplete: false, text: `The restore is incomplete.${warning}` };
+}
+
+/** Says why the target cannot take a pattern's data, or returns null if it can. */
+function findObstacle(backup: BackupOptions, pattern: Source["pattern"]): string | null {
+  if (!servedPatterns(backup).includes(pattern)) return notServedMessage(pattern);
+  const missing = backup.missingSettings?.get(pattern);
+  return missing === undefined ? null : noDatabaseMessage(pattern, missing);
 }
 
 function describeSkipped(pattern: string, skipped: readonly Source[]): Failure[] {

@@ -18,14 +18,20 @@ import {
 } from "./backup-folder.ts";
 import { assertUnchanged, hasChecksum } from "./checksum.ts";
 import { STORE_CONCURRENCY, sumProgress } from "./concurrently.ts";
+import type { AdapterOptions } from "./pattern-adapter.ts";
 import { EXPORTABLE_PATTERNS } from "./patterns/patterns.ts";
 import { deleteProgress } from "./progress-file.ts";
+
+interface AddOptions extends Pick<AdapterOptions, "needsSnapshot" | "inBoardSlot"> {
+  /** Replaces the backup's signal. */
+  readonly signal?: AbortSignal;
+}
 
 export interface PartialBackup {
   /** The files that are finished, sorted by tenant, pattern and store. */
   files(): IndexedFile[];
   /** Exports one file, unless an earlier run has finished it or this run has been stopped. */
-  add(source: Source, options?: { readonly needsSnapshot: boolean }): Promise<void>;
+  add(source: Source, options?: AddOptions): Promise<void>;
   /** Makes the next `add` of an unfinished file start over. */
   discard(source: Source): void;
   /** Verifies the files, writes the index, and gives the folder its final name. */
@@ -50,8 +56,8 @@ export function openPartialBackup(backup: BackupOptions): PartialBackup {
   const progressOf = sumProgress(backup.onProgress);
   return {
     files,
-    async add(source, options) {
-      if (backup.signal.aborted) return;
+    async add(source, { signal = backup.signal, ...options } = {}) {
+      if (signal.aborted) return;
       const file = pathOf(source);
       const earlier = readReceipt(file);
       if (earlier !== undefined && (await hasChecksum(file, earlier.sha256))) {
@@ -61,7 +67,12 @@ export function openPartialBackup(backup: BackupOptions): PartialBackup {
       mkdirSync(dirname(file), { recursive: true });
       rmSync(file, { force: true });
       const transfer = createFileTransfer(backup, { ...source, ...options });
-      const done = await transfer.exportTo({ ...backup, file, onProgress: progressOf(file) });
+      const done = await transfer.exportTo({
+        ...backup,
+        file,
+        signal,
+        onProgress: progressOf(file),
+      });
       if (!done.isComplete) return;
       const { tenant, pattern, store } = source;
       const { records, sha256 } = done;

@@ -6,6 +6,7 @@
 
 import type { Problem } from "../../../shared/client/index.ts";
 import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
+import type { InSlot } from "./concurrently.ts";
 import type { TargetClient } from "./target-client.ts";
 
 export interface PatternAdapter<Entry> {
@@ -62,6 +63,8 @@ export interface AdapterOptions {
   readonly legacyBackupAtMs?: number | undefined;
   /** Makes the export of a store throw `SnapshotLostError` instead of starting over. */
   readonly needsSnapshot?: boolean;
+  /** Limits the board requests of tenants that are exported at the same time. */
+  readonly inBoardSlot?: InSlot;
   /** Notifies the user when the result differs from the file. */
   readonly log?: (sentence: string) => void;
   /** Called with the number of records that a restore has left as they were. */

@@ -21,6 +21,7 @@ import { findTarget, type Target, TargetError } from "../target/find-target.ts";
 import { type BackupOptions, notServedMessage, type TransferResult } from "./backup-folder.ts";
 import { escapeControls } from "./escape-controls.ts";
 import type { TransferOptions } from "./export-file.ts";
+import { findMissingSettings, noDatabaseMessage } from "./missing-databases.ts";
 import { isEndpointMissing, ServiceFailed } from "./pattern-adapter.ts";
 import type { Changes, CsvFlags } from "./patterns/board-csv.ts";
 import {
@@ -169,6 +170,11 @@ async function runTransfer(
   const unserved = patterns?.find((name) => mount?.patterns.includes(name) === false);
   if (unserved !== undefined) throw new Error(notServedMessage(unserved));
   const keyTenant = needsOperator ? await verifyOperatorAccess(clientOf()) : undefined;
+  // A Worker that serves only a pattern's own routes does not report its databases.
+  const reportsDatabases = hasResponded || service.stack !== null;
+  const missingSettings = reportsDatabases
+    ? await findMissingSettings(clientOf(), mount, patterns)
+    : undefined;
   const repeat = options.anew ? "restart" : options.unchecked ? "unchecked" : undefined;
   const [pattern] = patterns ?? [];
   const store = await readStoredName(options, "store", hooks.log);
@@ -182,11 +188,14 @@ async function runTransfer(
       tenants,
       keyTenant,
       mount,
+      missingSettings,
       clientOf,
       target,
       store: store ?? undefined,
     });
   }
+  const missing = missingSettings?.get(pattern);
+  if (missing !== undefined) throw new Error(noDatabaseMessage(pattern, missing));
   const { prefix } = options;
   const board = await readStoredName(options, "board", hooks.log);
   const commandWith = (changes: Changes) => importCommand(options, changes);

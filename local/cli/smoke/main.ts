@@ -57,7 +57,7 @@ const { options } = readCommandLine({
   },
   more: `Each pattern writes and reads ${ROUNDS} times, and the fastest time counts. Then checks run its Lua scripts and verify the results.
 The first write is shown separately: it includes creating Durable Objects and waking databases.
-A pattern is skipped if its database is not configured, unless --pattern names it. A malformed secret is a failure.
+A pattern is skipped if its database is not configured, but fails if --pattern names it. A malformed secret is a failure.
 The scripts for background cleanup, failed nodes and shard migrations are not checked.
 The report shows what the health check returns, or warns that it is not served. Neither affects the exit code.
 
@@ -85,8 +85,8 @@ try {
     service: { ...service, url, fetch: targetFetch },
     probes: PROBES.filter(({ pattern }) => selectedPatterns.includes(pattern)),
     name,
-    // A pattern that was requested by name is never skipped.
-    missing: options.pattern === null ? missing : [],
+    missing,
+    requiresAll: options.pattern !== null,
     signal,
   });
   const findings = redis === null ? null : await probeRedis(redis, name, signal);

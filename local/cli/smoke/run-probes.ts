@@ -14,8 +14,10 @@ export interface SmokeOptions {
   readonly service: ClientOptions;
   readonly probes: readonly Probe[];
   readonly name: string;
-  /** Probes and checks that need one of these databases are skipped. */
+  /** Probes and checks that need one of these databases are skipped, because their calls would raise the alert. */
   readonly missing: readonly Database[];
+  /** Makes a probe that is skipped count as failed. */
+  readonly requiresAll?: boolean;
   /** When aborted, the run cleans up and ends. */
   readonly signal: AbortSignal;
 }
@@ -53,6 +55,11 @@ const STOPPED_FAILURE: Failure = {
   detail: "The command was stopped.",
 };
 
+function noDatabaseFailure(database: Database): Failure {
+  const setting = database === "Redis" ? "UPSTASH_REDIS_REST_URL" : "DATABASE_URL";
+  return { step: "write", code: "not_configured", detail: `${setting} is not set.` };
+}
+
 /** @throws Error if the URL or the API key is malformed */
 export async function runProbes(options: SmokeOptions): Promise<Outcome[]> {
   const { probes, name } = options;
@@ -67,7 +74,8 @@ export async function runProbes(options: SmokeOptions): Promise<Outcome[]> {
   return runs.map(({ outcome }) => outcome);
 }
 
-function createRun(probe: Probe, names: Names, { service: target, missing, signal }: SmokeOptions) {
+function createRun(probe: Probe, names: Names, options: SmokeOptions) {
+  const { service: target, missing, requiresAll, signal } = options;
   const findMissing = (needs: readonly Database[]) =>
     needs.find((one) => missing.includes(one)) ?? null;
   const times = { write: Infinity, read: Infinity };
@@ -83,6 +91,7 @@ function createRun(probe: Probe, names: Names, { service: target, missing, signa
     leftover: null,
     requestsMax: 0,
   };
+  if (requiresAll && outcome.lacks !== null) failures.push(noDatabaseFailure(outcome.lacks));
   let serverTiming = "";
   const service = withHeaderObserver(target, (headers) => {
     serverTiming = headers.get("Server-Timing") ?? "";

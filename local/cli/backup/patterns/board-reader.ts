@@ -26,6 +26,7 @@ export function createBoardReader(
   client: TargetClient,
   adapterOptions: AdapterOptions,
 ): Required<Pick<PatternAdapter<unknown>, "read" | "resume">> {
+  const { inBoardSlot = (work) => work() } = adapterOptions;
   const written = createWrittenBoards();
   const source = { ...adapterOptions, client, written };
   const readers = new Map<string, PageReader>();
@@ -36,13 +37,15 @@ export function createBoardReader(
     await forEachConcurrently(upcoming, BOARD_CONCURRENCY, async ([index, board]) => {
       const start =
         index === 0 ? position : { ...INITIAL_CURSOR, list, boards: boards.slice(index) };
-      readers.set(board, await readAhead(createPageReader(source, board), start));
+      const read = createPageReader(source, board);
+      const pages = await inBoardSlot(() => readAhead(read, start));
+      readers.set(board, async (next) => pages.shift() ?? (await inBoardSlot(() => read(next))));
     });
   }
 
   async function readPage(position: BoardCursor): Promise<BoardPage> {
     const [board] = position.boards;
-    if (board === undefined) return await readNames(source, position);
+    if (board === undefined) return await inBoardSlot(() => readNames(source, position));
     if (!readers.has(board)) await openBoards(position);
     const read = readers.get(board);
     assert(read !== undefined, "the first board has been opened");
@@ -63,8 +66,8 @@ export function createBoardReader(
   };
 }
 
-/** Reads the first pages of a board, and returns a reader that serves them from memory. */
-async function readAhead(read: PageReader, start: BoardCursor): Promise<PageReader> {
+/** Reads the first pages of a board, one request at a time. */
+async function readAhead(read: PageReader, start: BoardCursor): Promise<BoardPage[]> {
   const pages: BoardPage[] = [];
   let next = start;
   let characters = 0;
@@ -75,5 +78,5 @@ async function readAhead(read: PageReader, start: BoardCursor): Promise<PageRead
     next = page.next;
     // Pause only within a ranking, where the service's cursor detects a reset during the wait.
   } while (next.rankings !== null && (characters < READ_AHEAD_CHARACTERS || next.cursor === null));
-  return async (position) => pages.shift() ?? (await read(position));
+  return pages;
 }

@@ -1,0 +1,39 @@
+/** @module Runs a Worker of a test's own, as the target of the commands. */
+import { hash, randomUUID } from "node:crypto";
+import type { Miniflare } from "miniflare";
+import { ROOT } from "../../../command-support/install-location.ts";
+import { bundleSource } from "../../../testing/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../testing/miniflare.ts";
+
+export const OPERATOR_KEY = "key-of-the-operator";
+
+const SOURCES = {
+  service: `export * from "./functions/index.ts"; export { default } from "./functions/index.ts";`,
+  app: `import { Hono } from "hono";
+    import { bloomSstable } from "./functions/bloom-sstable/index.ts";
+    import { cacheAside } from "./functions/cache-aside/index.ts";
+    import { leaderboard } from "./functions/leaderboard/index.ts";
+    import { monitoring } from "./functions/monitoring/index.ts";
+    import { tooling } from "./functions/tooling/index.ts";
+    export { LimitCounter, MetricsHub, SstableStore } from "./durable-objects/index.ts";
+    export default new Hono()
+      .route("/_kv", tooling({ patterns: [bloomSstable, cacheAside, leaderboard] }))
+      .route("/", monitoring());`,
+};
+
+/** The caller must call `dispose()`. */
+export async function startTarget(
+  kind: keyof typeof SOURCES,
+  secrets: Readonly<Record<string, string>>,
+): Promise<Miniflare> {
+  const scopes = ["read", "write", "admin", "operator"];
+  const apiKey = { id: "ops", sha256: hash("sha256", OPERATOR_KEY), tenant: "main", scopes };
+  const worker = {
+    ...moduleWorker(await bundleSource(SOURCES[kind], { dir: ROOT })),
+    bindings: { ...secrets, API_KEYS: JSON.stringify([apiKey]), INSTANCE: randomUUID() },
+    additionalUnboundDurableObjects: ["LimitCounter", "MetricsHub", "SstableStore"].map(
+      (className) => ({ className, useSQLite: true }),
+    ),
+  };
+  return startMiniflare([worker], QUIET);
+}
