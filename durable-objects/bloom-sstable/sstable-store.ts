@@ -34,7 +34,7 @@ import { migratingTables, r2Tables } from "./storage/r2-tables.ts";
 import { withSharedReads } from "./storage/shared-reads.ts";
 import { sqliteTables } from "./storage/sqlite-tables.ts";
 import type { TableStorage } from "./storage/table-storage.ts";
-import { StoreRegistry } from "./store-registry.ts";
+import { type RegistryWrite, StoreRegistry } from "./store-registry.ts";
 import { type ReadValue, readValue, type StoredValue, storedValue } from "./stored-value.ts";
 import { byteKey, endOfPrefix, textOfKey } from "./table/byte-key.ts";
 import { withCopiedValue } from "./table/entry.ts";
@@ -172,8 +172,8 @@ export class SstableStore<Env extends WorkerEnv = WorkerEnv> extends DurableObje
     return this.increment(write);
   }
 
-  write(write: StoreWrite): Promise<OrDamaged<StoreWritten>> {
-    return this.#write((store) => store.write(withByteKey(write)));
+  write(write: RegistryWrite): Promise<OrDamaged<StoreWritten>> {
+    return this.#write((store) => store.write(withByteKey(write)), write.isToRegistry);
   }
 
   /**
@@ -389,11 +389,15 @@ export class SstableStore<Env extends WorkerEnv = WorkerEnv> extends DurableObje
   }
 
   /** Registers and creates the store if necessary, and runs a write unless the store was destroyed. */
-  async #write(work: (store: LsmStore) => Promise<StoreWritten>): Promise<OrDamaged<StoreWritten>> {
+  async #write(
+    work: (store: LsmStore) => Promise<StoreWritten>,
+    isToRegistry = false,
+  ): Promise<OrDamaged<StoreWritten>> {
     const destruction = this.#destruction;
     if (destruction.isUnderway) await destruction.finishWhenDue();
     if (!this.#registry.isDone && !destruction.isUnderway) await this.#register();
     if (destruction.isUnderway) return DESTROYED;
+    if (!isToRegistry) this.#registry.warnIfUnlisted();
     if (!this.#isCreated) {
       this.#store = this.#open({ isCreated: true });
       this.#isCreated = true;

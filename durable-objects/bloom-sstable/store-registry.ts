@@ -6,21 +6,32 @@
  * A store registers only once: before its first write or, if an earlier version created it, on its first call.
  * Destroying the store removes its entry.
  */
+import { warnOnce } from "../../shared/kernel/warnings.ts";
 import type { StoreWrite, StoreWritten } from "./write-types.ts";
 
 const REGISTERED_KEY = "listed";
 const WRITE_TIMEOUT_MS = 10_000;
 const STORE_NAME = /^([^/]+)\/([^/]+\/.+)$/;
 
+const UNLISTED_WARNING =
+  "A store was written to, but its Durable Object was not told its name, so it is not listed by kv.stores() and backups omit it. " +
+  "This happens when one local Wrangler process calls another. Restart the Worker that exports SstableStore, and read a key of the store from that Worker.";
+
+export interface RegistryWrite extends StoreWrite {
+  /** Tells the registry what it is, because it too may have started without its name. */
+  readonly isToRegistry?: boolean;
+}
+
 interface Stores {
   getByName(name: string): {
-    write(write: StoreWrite): Promise<{ readonly kind: string; readonly answer?: StoreWritten }>;
+    write(write: RegistryWrite): Promise<{ readonly kind: string; readonly answer?: StoreWritten }>;
   };
 }
 
 export class StoreRegistry {
-  /** Whether the store is registered. Always true for the registry itself. */
+  /** Whether the store is registered. Always true for the registry itself, and without a name to register. */
   isDone: boolean;
+  #hasCheckedListing = false;
   #pendingRegistration: Promise<void> | null = null;
   #name: string;
   readonly #ctx: DurableObjectState;
@@ -31,6 +42,13 @@ export class StoreRegistry {
     this.#stores = stores;
     this.#name = ctx.id.name ?? "";
     this.isDone = !STORE_NAME.test(this.#name) || ctx.storage.kv.get(REGISTERED_KEY) === true;
+  }
+
+  /** Warns if the store has never registered and cannot, for lack of its name. Call it for each write. */
+  warnIfUnlisted(): void {
+    if (this.#name !== "" || this.#hasCheckedListing) return;
+    this.#hasCheckedListing = true;
+    if (this.#ctx.storage.kv.get(REGISTERED_KEY) !== true) warnOnce(UNLISTED_WARNING);
   }
 
   /** Registers the store. Concurrent calls share one write. Rejects if the registry does not accept the write. */
@@ -70,6 +88,7 @@ export class StoreRegistry {
       .write({
         key,
         content,
+        isToRegistry: true,
         op: { id, body: "", nonce: id },
         condition: { kind: "none" },
         expiresAtMs: Date.now() + WRITE_TIMEOUT_MS,
