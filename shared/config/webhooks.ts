@@ -4,6 +4,7 @@
  * WEBHOOKS.
  */
 import * as z from "zod";
+import { asRecord } from "../kernel/as-record.ts";
 import { NAME } from "../kernel/name-rule.ts";
 import {
   DELIVERIES_MAX,
@@ -18,6 +19,7 @@ import {
 import { isLoopbackUrl } from "./origins.ts";
 import type { Rule } from "./read-binding.ts";
 import { Instance } from "./redis-stores.ts";
+import { parseWebhookHeaders } from "./webhook-headers.ts";
 
 export interface ConsumerSettings {
   /** Maximum number of concurrent calls, from 1 to 100. Default: 5. */
@@ -66,6 +68,10 @@ export interface Webhook extends ConsumerSettings, TopicOptions {
   readonly secret: string;
   /** During a rotation, requests are signed with this secret too. */
   readonly previousSecret?: string | undefined;
+  /** Additional request headers, with lowercase names. Their values are secrets. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+  /** Describes the fields and headers of the entry that are ignored. */
+  readonly warnings?: readonly string[] | undefined;
 }
 
 function integerBetween(min: number, max: number) {
@@ -136,18 +142,36 @@ const webhookFields = {
     .refine(isWebhookUrl, "it must begin with https:// and have no user name or password"),
   secret: Secret,
   previousSecret: Secret.optional(),
+  headers: z.custom<Webhook["headers"]>(),
 };
 
 export const WEBHOOK_FIELDS: readonly string[] = /* @__PURE__ */ Object.keys(webhookFields);
 
 export const Webhooks: Rule<readonly Webhook[]> = z
-  .array(z.object(webhookFields), "it must be a list")
+  .array(
+    z.preprocess(withWarnings, z.object({ ...webhookFields, warnings: z.array(z.string()) })),
+    "it must be a list",
+  )
   .refine(
     (entries) =>
       new Set(entries.map((entry) => [entry.tenant, entry.topic, entry.group].join())).size ===
       entries.length,
     "two entries name the same group",
   );
+
+/** Any other name may be a secret in the wrong place. */
+const PRINTABLE_FIELD = /^[\w -]{1,32}$/;
+
+/** Removes an entry's unusable headers, and describes them and its unknown fields. Neither makes it malformed. */
+function withWarnings(entry: unknown): unknown {
+  if (typeof entry !== "object" || entry === null) return entry;
+  const { headers, warnings } = parseWebhookHeaders(asRecord(entry)["headers"]);
+  const unknownFields = Object.keys(entry)
+    .filter((field) => !WEBHOOK_FIELDS.includes(field))
+    .map((field) => (PRINTABLE_FIELD.test(field) ? `the field "${field}"` : "a field"))
+    .map((subject) => `${subject} is unknown, and is ignored. Check its spelling.`);
+  return { ...entry, headers, warnings: [...unknownFields, ...warnings] };
+}
 
 function isWebhookUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;

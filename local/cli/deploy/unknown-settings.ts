@@ -1,7 +1,7 @@
 /**
  * @module
  * Detects secrets and `WEBHOOKS` fields that the Worker does not read. The Worker ignores unknown names so that a
- * rollback works with newer secrets, which leaves the deploy as the only place to catch a typo.
+ * rollback works with newer secrets, so only the deploy can catch a typo before it has an effect.
  */
 import * as z from "zod";
 import { jsonSetting, valueOrNull } from "../../../shared/config/read-binding.ts";
