@@ -49,7 +49,7 @@ export interface Service {
   readonly database?: readonly unknown[];
   /** In the library: the `env`, which determines all stores. */
   readonly env?: object;
-  /** In the library: the tenant, for log lines. */
+  /** The tenant that calls act in. An HTTP client without one acts in that of its key. */
   readonly tenant?: string;
   /** Whether the names in a path are already in their stored form, and must not be escaped again. */
   readonly hasStoredNames?: boolean;

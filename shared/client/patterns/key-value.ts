@@ -296,10 +296,11 @@ export function createValues(
     const isAlone = options.held || options.idempotencyKey !== undefined || Number(ttlMs) <= 0;
     const connection = [service.env ?? service.fetch, service.deadlineMs, service.failsFast];
     return runUpdate(service, {
-      // The API key selects the tenant.
+      // The API key selects the tenant, unless the client names one.
       name: JSON.stringify([
         service.url,
         service.key,
+        service.tenant,
         service.database,
         service.hasStoredNames,
         keyPath,
