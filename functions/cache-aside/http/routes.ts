@@ -223,8 +223,8 @@ function toItemResponse(
 
 /** Lists the tenants that have items. */
 export const itemTenants: TenantSource = async (deps, after) => {
-  const { databaseUrl, instance } = deps.config;
-  if (databaseUrl === null) return null;
+  const { databaseUrl, instance, isWithoutRedis } = deps.config;
+  if (databaseUrl === null || isWithoutRedis) return null;
   const names = await attemptRead(deps.attempts, (timeoutMs) =>
     listItemTenants(getCacheStores(deps).postgres, { instance, after }, timeoutMs),
   );
