@@ -19,6 +19,7 @@ import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
+import { certificateEnv } from "../../stack/dependencies/ca-certificates.ts";
 import { CF_CONFIG, findConfig } from "../project/locate.ts";
 import { type DrainOptions, drain, type GroupDeadLetter } from "./drain.ts";
 import {
@@ -182,6 +183,7 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
 
   const start = async () => {
     try {
+      Object.assign(process.env, certificateEnv());
       const inputs = [main, ...workers].map(workerInput);
       const configs = inputs.map(({ configPath, env }) => {
         const config =
