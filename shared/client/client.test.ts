@@ -1,0 +1,32 @@
+import { describe, expect, it, vi } from "vitest";
+import { spyOnLog } from "../../local/testing/spy-on-log.ts";
+import type { Fetch } from "./abortable.ts";
+import { buildClient } from "./client.ts";
+
+const ADDRESS = { url: "http://127.0.0.1:1", key: "key" };
+
+describe("the option tenant", () => {
+  async function headerOf(options: object) {
+    const fetch = vi.fn<Fetch>(async () => Response.json({}));
+    await buildClient({ ...ADDRESS, fetch, ...options }).request("GET /leaderboard/boards");
+    return new Headers(fetch.mock.lastCall?.[1].headers).get("Kv-Tenant");
+  }
+
+  it("is sent only if it is set, and warns of undefined", async () => {
+    const warn = spyOnLog("warn");
+    expect([await headerOf({ tenant: "main" }), await headerOf({})]).toEqual(["main", null]);
+    expect(warn).not.toHaveBeenCalled();
+    expect(await headerOf({ tenant: undefined })).toBeNull();
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("`tenant: undefined`"));
+  });
+
+  it.for([null, "", "no name", "app!", 7, () => "north"])("must not be %s", (tenant) => {
+    expect(() => buildClient({ ...ADDRESS, tenant: tenant as never })).toThrow("tenant must be");
+  });
+
+  it("reaches the heartbeat thread", () => {
+    const createThread = vi.fn();
+    buildClient({ ...ADDRESS, tenant: "north" }, createThread);
+    expect(createThread).toHaveBeenCalledWith({ ...ADDRESS, tenant: "north" });
+  });
+});
