@@ -1,0 +1,80 @@
+/**
+ * @module
+ * Skips the waits of a topic's messages for `drain`: first the backoffs, and then one due time after another. A delay
+ * ends only while no handler is at work, because one may still cancel that message.
+ */
+import type { Invoke } from "../../../shared/client/methods/invoke.ts";
+import { paginate } from "../../../shared/client/methods/pages.ts";
+import type { GroupStats } from "../../../shared/client/patterns/line-streams.ts";
+import {
+  GROUP,
+  type InFlightMessage,
+  TOPIC,
+} from "../../../shared/client/patterns/manage-topic.ts";
+
+/** How long a group that `drain` does not wait for may take to start on its messages. It may have no consumer at all. */
+const START_TIMEOUT_MS = 2_000;
+
+export class FastForward {
+  readonly #invoke: Invoke;
+  readonly #topic: string;
+  /** The other groups that have messages but run none, and since when that has not changed. */
+  readonly #stalled = new Map<string, { readonly state: string; readonly sinceMs: number }>();
+
+  /** `invoke` takes stored names, and `topic` is one. */
+  constructor(invoke: Invoke, topic: string) {
+    this.#invoke = invoke;
+    this.#topic = topic;
+  }
+
+  async endBackoffs(groups: readonly GroupStats[]): Promise<void> {
+    for (const stats of groups.filter(({ pausedAt }) => !pausedAt)) {
+      const path = { topic: this.#topic, group: stats.group };
+      for (const { id, deliveries, nextAttemptAt, state } of await this.#listInFlight(stats)) {
+        const body = { id, deliveries, nextAttemptAt };
+        if (state === "retrying") await this.#invoke(`POST ${GROUP}/retry-now`, { path, body });
+      }
+    }
+  }
+
+  /** Delivers the messages with the earliest due time, unless one of these groups is at work. */
+  async endNextDelay(groups: readonly GroupStats[]): Promise<void> {
+    if ((await Promise.all(groups.map((stats) => this.#isAtWork(stats)))).includes(true)) return;
+    const path = { topic: this.#topic };
+    const { messages } = await this.#invoke(`GET ${TOPIC}/delayed`, { path });
+    for (const { id, deliverAt } of messages) {
+      if (deliverAt !== messages[0]?.deliverAt) return;
+      await this.#invoke(`POST ${TOPIC}/deliver-now`, { path, body: { id, deliverAt } });
+    }
+  }
+
+  /** Whether one of the group's handlers is running, or seems about to start. */
+  async #isAtWork(stats: GroupStats): Promise<boolean> {
+    const { group, lag, pending, pausedAt, consumers } = stats;
+    const earlier = this.#stalled.get(group);
+    this.#stalled.delete(group);
+    const inFlight = await this.#listInFlight(stats);
+    // A handler that has finished since the stats were read may have sent another message.
+    if (inFlight.length !== pending || inFlight.some(({ state }) => state === "running"))
+      return true;
+    const nowMs = Date.now();
+    const hasDue = lag > 0 || inFlight.some(({ nextAttemptAt }) => (nextAttemptAt ?? 0) <= nowMs);
+    if (pausedAt || !hasDue) return false;
+    // A group without consumers gets its time only once, however its backlog grows.
+    const state = consumers.length === 0 ? "" : `${lag} ${pending}`;
+    const sinceMs = earlier?.state === state ? earlier.sinceMs : nowMs;
+    this.#stalled.set(group, { state, sinceMs });
+    return nowMs - sinceMs < START_TIMEOUT_MS;
+  }
+
+  async #listInFlight({ group, pending }: GroupStats): Promise<InFlightMessage[]> {
+    if (pending === 0) return [];
+    const path = { topic: this.#topic, group };
+    const read = (cursor?: string) =>
+      this.#invoke(`GET ${GROUP}/in-flight`, { path, query: { cursor } });
+    const messages: InFlightMessage[] = [];
+    for await (const message of paginate(undefined, read, (page) => page.messages))
+      messages.push(message);
+    return messages;
+  }
+}
