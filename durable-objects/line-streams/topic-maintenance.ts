@@ -221,9 +221,9 @@ async function reassignDeadConsumers(
     if (reply.kind !== "moved") continue;
     moved += reply.moved;
     // Back off exponentially, because the remaining messages may wait hours for their retry. A poll redelivers them
-    // when they are due anyway.
+    // when they are due anyway, so a paused group needs no further round.
     const inactiveMs = nowMs - Number(fields.get(`s ${from}`));
-    if (reply.left > 0) nextInMs = Math.min(nextInMs, inactiveMs);
+    if (reply.left > 0 && !fields.has("paused")) nextInMs = Math.min(nextInMs, inactiveMs);
   }
   return { moved, nextInMs };
 }

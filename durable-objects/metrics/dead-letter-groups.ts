@@ -2,6 +2,8 @@
  * @module
  * Tracks which groups with `alertOnDeadLetters` have dead letters. Signals can arrive late or out of order, so they only
  * make a probe due, and Redis has the last word. An idle group without dead letters is never probed.
+ *
+ * Any activity makes a probe due, so with many groups they queue up. Those that probably change the alert go first.
  */
 import {
   type HealthSignal,
@@ -15,6 +17,8 @@ import type { TenantMap } from "../../shared/protocols/metrics/tenant-map.ts";
 const PROBES_MAX = 50;
 /** A group with dead letters is probed this often, so that a lost signal cannot leave the alert firing. */
 const RECHECK_MS = 5 * 60_000;
+/** The `probeAtMs` of a group that is not in the alert yet, but has reported a new dead letter. */
+const URGENT = 0;
 
 /** Keyed by `<tenant>/<topic>/<group>`. `probeAtMs` is null while no probe is needed. */
 export type WatchedGroups = TenantMap<WatchedGroup & { readonly probeAtMs: number | null }>;
@@ -34,7 +38,8 @@ export function noteActivity(groups: WatchedGroups, signal: HealthSignal, nowMs:
   const { hasDeadLetters = false, version = 0, probeAtMs } = groups.get(name) ?? {};
   if (option === false) groups.delete(name);
   if (!(option ?? groups.has(name))) return true;
-  const dueAtMs = Math.min(probeAtMs ?? nowMs, nowMs);
+  const isUrgent = signal.kind === "dead_letters" && signal.isNew && !hasDeadLetters;
+  const dueAtMs = isUrgent ? URGENT : Math.min(probeAtMs ?? nowMs, nowMs);
   const watched = { of, group, hasDeadLetters, version: version + 1, probeAtMs: dueAtMs };
   return groups.admit(name, watched, WATCHED_MAX);
 }
@@ -48,7 +53,10 @@ export function listWatched(
   const allDue = all
     .filter(({ probeAtMs }) => probeAtMs !== null && probeAtMs <= nowMs)
     .sort((a, b) => Number(a.probeAtMs) - Number(b.probeAtMs));
-  const due = allDue.slice(0, PROBES_MAX);
+  const urgent = allDue.filter(({ probeAtMs }) => probeAtMs === URGENT);
+  // These may end an alert. They leave room for the others, whose signal may be lost or come from an older Worker.
+  const alerting = allDue.filter((group) => group.hasDeadLetters).slice(0, PROBES_MAX / 2);
+  const due = [...new Set([...urgent, ...alerting, ...allDue])].slice(0, PROBES_MAX);
   const known = all.filter((group) => group.hasDeadLetters && !due.includes(group));
   return { deadLetters: { due, known }, isBehind: allDue.length > due.length };
 }
@@ -59,6 +67,9 @@ export function recordProbe(groups: WatchedGroups, probed: WatchedGroup, nowMs: 
   const current = groups.get(name);
   if (current === undefined) return;
   const recheckAtMs = hasDeadLetters ? nowMs + RECHECK_MS : null;
-  const probeAtMs = version === current.version ? recheckAtMs : nowMs;
+  // A signal that arrived during the probe may have reported a dead letter that the probe was too early for.
+  const isUrgent = !hasDeadLetters && (current.probeAtMs === URGENT || current.hasDeadLetters);
+  const repeatAtMs = isUrgent ? URGENT : nowMs;
+  const probeAtMs = version === current.version ? recheckAtMs : repeatAtMs;
   groups.set(name, { ...current, hasDeadLetters, probeAtMs });
 }

@@ -34,6 +34,7 @@ import {
 import { addFailures, listFailing, type Streaks } from "./failing-operations.ts";
 import {
   applySignal,
+  listPauseGauges,
   listPossiblyStalled,
   listStalled,
   pruneDueTimes,
@@ -154,7 +155,7 @@ export class HealthState {
       failing: listFailing(state.streaks, nowMs),
       stopped,
       isEmptied,
-      gauges: showsGauges ? [...state.gauges.values()].flat() : [],
+      gauges: showsGauges ? [...state.gauges.values(), listPauseGauges(state.groups)].flat() : [],
       marker: marker === null ? null : this.#assignMarkerCheck(marker, isEmptied, nowMs),
       survey,
       deadLetters,

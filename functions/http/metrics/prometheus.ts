@@ -77,6 +77,7 @@ const GAUGES = {
   redis_memory_max_bytes: "Size at which a Redis database rejects writes.",
   group_lag: "Messages that a consumer group has not received.",
   group_dead: "Dead letters of a consumer group.",
+  group_paused: "1 while a consumer group is paused. Absent otherwise.",
   group_oldest_pending_seconds: "Age of a consumer group's oldest unacknowledged message.",
   hints_overflowed: "1 if a quorum-consistency node has missed too many writes for hinted handoff.",
   replica_lag_seconds: "How far a replica is behind its primary (lagMs).",

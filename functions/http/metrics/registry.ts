@@ -127,7 +127,7 @@ export function metricsRegistry(): MetricsRegistry {
     note(sign) {
       const group = "group" in sign ? sign.group : "";
       const name = `${sign.of} ${sign.kind} ${group}`;
-      const sizeMax = group && sign.kind !== "gone" ? CONSUMER_SIGNALS_MAX : SIGNALS_MAX;
+      const sizeMax = group && !isOneOff(sign) ? CONSUMER_SIGNALS_MAX : SIGNALS_MAX;
       const isAdmitted = signs.admit(name, mergeSignals(signs.get(name), sign), sizeMax);
       if (!isAdmitted && sign.kind !== "store") dropped = [{ kind: "dropped", of: sign.of }];
     },
@@ -147,8 +147,15 @@ export function metricsRegistry(): MetricsRegistry {
   };
 }
 
+/** Whether no later poll would repeat this signal about a group. */
+function isOneOff(signal: HealthSignal): boolean {
+  if (signal.kind === "dead_letters") return signal.isNew === true;
+  return signal.kind === "gone" || signal.kind === "paused";
+}
+
 /** The later signal wins, but keeps what the hub must not miss of the earlier one. */
 function mergeSignals(earlier: HealthSignal | undefined, later: HealthSignal): HealthSignal {
+  if (earlier?.kind === "dead_letters" && earlier.isNew) return earlier;
   if (earlier?.kind === "read" && later.kind === "read" && earlier.isBusy)
     return { ...later, isBusy: true };
   if (earlier?.kind !== "delayed" || later.kind !== "delayed") return later;

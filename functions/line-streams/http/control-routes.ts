@@ -109,6 +109,6 @@ export const controlRoutes = [
     const result = await setPaused(createContext(call), call.params, action, idempotencyKey);
     if (result.kind === "idempotency_mismatch") return idempotencyMismatch();
     if (result.kind !== "state") return reject(result.kind);
-    return json({ paused: result.pausedAtMs > 0 }, 200);
+    return json({ paused: result.isPaused }, 200);
   }),
 ];

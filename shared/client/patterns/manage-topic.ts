@@ -203,6 +203,9 @@ function toUnixMs(time: RetainedOptions["since"]): number | undefined {
 function explainingOlderService(dispatch: Dispatch): Dispatch {
   return async (route, input) => {
     const result = await dispatch(route, input);
-    return result.error ? { ...result, error: explainQueueManagement(result.error) } : result;
+    const hasKey = input.query?.["key"] !== undefined;
+    return result.error
+      ? { ...result, error: explainQueueManagement(result.error, { hasKey }) }
+      : result;
   };
 }

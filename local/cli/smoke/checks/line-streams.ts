@@ -15,6 +15,7 @@ const LEFTOVER_POLLS_MAX = 3;
 export const STREAM_CHECKS: readonly Check[] = [
   { name: "redelivery and dead letters", run: deadLetters },
   { name: "delayed messages", run: delayedMessages },
+  { name: "pausing, and skipping waits", run: pauseAndSkipWaits },
   { name: "handover between consumers", run: handover },
   { name: "idle consumer", run: idleConsumer },
   { name: "trimming", run: trimming },
@@ -63,6 +64,22 @@ async function delayedMessages(fixture: Fixture): Promise<void> {
   expectEqual("result of a cancellation", cancelled, { cancelled: 1, tooLate: 0 });
   await topic.send(tagged, { delayMs: 300 });
   await ack(await receive());
+}
+
+/** Uses its own topic, so that a run that is killed during the pause cannot block the other checks. */
+async function pauseAndSkipWaits(fixture: Fixture): Promise<void> {
+  const own = { ...fixture, name: `${fixture.name}-paused` };
+  const { path, topic, group, tagged, receive, ack } = await setUpQueue(own, "paused");
+  const [key, delayMs] = [tagged.tag, 60_000];
+  await group.pause();
+  const delivered = await topic.deliverNow(await topic.send(tagged, { key, delayMs }));
+  expectEqual("result of delivering now", delivered, { applied: true });
+  await receive({ count: 0, waitMs: 0 });
+  await group.resume();
+  const body = { receipts: await receive(), delayMs };
+  await unwrap(fixture.kv.request(`POST ${GROUP}/nack`, { path, body }));
+  for await (const message of group.inFlight({ key })) await group.retryNow(message);
+  await ack(await receive({ deliveries: 2 }));
 }
 
 async function handover(fixture: Fixture): Promise<void> {
