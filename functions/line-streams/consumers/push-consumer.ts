@@ -43,7 +43,7 @@ import { DeadLetterHook } from "./dead-letter-hook.ts";
 import { DEFINITION_STORAGE_KEY } from "./declared-group.ts";
 import { Handler } from "./handler.ts";
 import { MessageFetcher } from "./message-fetcher.ts";
-import { hasPushConsumer, listConsumers } from "./registry.ts";
+import { hasPushConsumer, latestHandler, listConsumers } from "./registry.ts";
 import type { ConsumedGroup, WakeupResult } from "./schedule-wakeup.ts";
 import { WebhookPause } from "./webhook.ts";
 
@@ -139,6 +139,7 @@ export class PushConsumer {
       const startedAtMs = this.#createDeps().clock();
       this.#shouldFetch = false;
       this.#drainedState = null;
+      this.#dropEditedHandler(of);
       // Undefined if the consumer was removed from the code, or if the deployment that adds it reached the sender
       // before this object.
       const fetcher = this.#getFetcher(of);
@@ -326,6 +327,15 @@ export class PushConsumer {
     return alarmAtMs === Infinity ? storage.deleteAlarm() : storage.setAlarm(alarmAtMs);
   }
 
+  /** Applies the settings of a hot reload. Call it only between runs, because a run depends on its fetcher's budget. */
+  #dropEditedHandler(of: ConsumedGroup): void {
+    const declared = this.#fetcher?.declared;
+    if (declared && "handle" in declared && declared !== latestHandler(of)) {
+      this.#fetcher = undefined;
+      this.#hook = undefined;
+    }
+  }
+
   /** Returns undefined if the Worker does not declare this consumer. */
   #getFetcher(of: ConsumedGroup): MessageFetcher | undefined {
     this.#tenant = of.tenant;
@@ -356,7 +366,8 @@ export class PushConsumer {
         budget: this.#fetcher.budget,
         timeoutMs: declared.timeoutMs,
         createContext: createStreamsContext,
-        onDeadLetter: (letter, signal) => onDeadLetter(letter, this.#env, signal),
+        onDeadLetter: (letter, signal) =>
+          (latestHandler(of)?.onDeadLetter ?? onDeadLetter)(letter, this.#env, signal),
       });
     if (declared.alertOnDeadLetters && isolate.metricsHub === null) {
       warnOnce(

@@ -84,10 +84,10 @@ export interface TopicName {
   readonly topic: string;
 }
 
-export type ConsumerDefinition =
-  | Webhook
-  | (ConsumerSettings &
-      HandlerFunctions<unknown> & { readonly group: string; readonly topicOptions: TopicOptions });
+type HandlerDefinition = ConsumerSettings &
+  HandlerFunctions<unknown> & { readonly group: string; readonly topicOptions: TopicOptions };
+
+export type ConsumerDefinition = Webhook | HandlerDefinition;
 
 /** The subset of the runtime's `Config` that is needed here. The full type cannot be included in the package. */
 interface Config {
@@ -97,7 +97,7 @@ interface Config {
 
 const TOPIC_SETTINGS = ["retentionMs", "maxLength", "partitions", "revision"];
 
-const declaredConsumers = new Map<string, readonly ConsumerDefinition[]>();
+const declaredConsumers = new Map<string, readonly HandlerDefinition[]>();
 
 /** @throws TypeError if a name or setting is invalid, so that the Worker fails at start-up */
 export function registerConsumers(handlers: Handlers<unknown>): void {
@@ -111,7 +111,17 @@ export function registerConsumers(handlers: Handlers<unknown>): void {
   }
 }
 
-function parseTopic(topic: string, entries: Handlers<unknown>[string]): ConsumerDefinition[] {
+/**
+ * Returns the latest declaration of a group's handler. After an edit, Vite calls `consumers()` again, but does not restart
+ * the Durable Objects.
+ */
+export function latestHandler(
+  of: Readonly<Record<"topic" | "group", string>>,
+): HandlerDefinition | undefined {
+  return declaredConsumers.get(of.topic)?.find(({ group }) => group === of.group);
+}
+
+function parseTopic(topic: string, entries: Handlers<unknown>[string]): HandlerDefinition[] {
   const settings: Record<string, unknown> = {};
   const groups: [name: string, handler: GroupHandler<unknown>][] = [];
   for (const [name, value] of Object.entries(entries)) {

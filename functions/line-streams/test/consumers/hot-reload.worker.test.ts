@@ -1,0 +1,47 @@
+/** After an edit, Vite calls `consumers()` again while the group's Durable Object stays alive. */
+import { it, onTestFinished } from "vitest";
+import { consumers, PermanentError } from "../../consumers/index.ts";
+import { createConsumedTopic, gate, until } from "./fixture.ts";
+
+/** Declares a handler that fails, and returns the calls of its three functions. */
+function edit(name: string): string[] {
+  const calls: string[] = [];
+  const g = {
+    handle() {
+      calls.push("handle");
+      throw new PermanentError("edited");
+    },
+    onError: () => void calls.push("onError"),
+    onDeadLetter: () => calls.push("onDeadLetter"),
+  };
+  consumers({ [name]: { g } });
+  return calls;
+}
+
+const ALL_CALLS = ["handle", "onDeadLetter", "onError"];
+
+it("runs an edited handler and the hooks that it has gained", async ({ expect }) => {
+  const { name, topic, seen, endAnnouncement, alarm } = createConsumedTopic();
+  await topic.send("before");
+  await until(() => seen.length === 1);
+  await endAnnouncement();
+  await until(async () => (await alarm()) === null);
+  const calls = edit(name);
+  await topic.send("after");
+  await expect.poll(() => calls.toSorted()).toEqual(ALL_CALLS);
+});
+
+it("runs the edited functions while an earlier call is still running", async ({ expect }) => {
+  const { pass, open } = gate();
+  onTestFinished(open);
+  const { name, topic, seen } = createConsumedTopic({
+    handle: pass,
+    parallel: 2,
+    onDeadLetter() {},
+  });
+  await topic.send("before");
+  await until(() => seen.length === 1);
+  const calls = edit(name);
+  await topic.send("after");
+  await expect.poll(() => calls.toSorted()).toEqual(ALL_CALLS);
+});
