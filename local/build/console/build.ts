@@ -3,9 +3,14 @@
  * Builds the console and the API reference for `wrangler dev` and `wrangler deploy`, which run this before they read the
  * Worker (`[build]` in `wrangler.toml`). Under a bare `wrangler dev`, it also starts the databases.
  */
-import { mkdir } from "node:fs/promises";
+import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { findStartingWrangler } from "../../cli/dev/bare-wrangler/wrangler-process.ts";
+import { hasDanglingLink, linkObjectsFolder } from "../../cli/dev/bare-wrangler/objects-folder.ts";
+import {
+  findWrangler,
+  isDryRun,
+  isStartingBareDev,
+} from "../../cli/dev/bare-wrangler/wrangler-process.ts";
 import { DATA_DIR, ROOT } from "../../command-support/install-location.ts";
 import { readStack } from "../../stack/stack-file.ts";
 import {
@@ -15,17 +20,29 @@ import {
   WORKER_ONLY_VARIABLE,
 } from "../../stack/supervisor/console-files.ts";
 import { writePrebuiltReference } from "./api-reference.ts";
+import { isServed, recordServer, updateFolder } from "./served-folder.ts";
 
-const isDev = process.env["WRANGLER_COMMAND"] === "dev";
-await Promise.all([isDev && startDatabases(), writePrebuiltReference(ROOT)]);
+const command = process.env["WRANGLER_COMMAND"];
+const isDev = command === "dev";
+const wrangler = findWrangler();
 const dir = join(ROOT, ".local", "console");
-if (process.env[WORKER_ONLY_VARIABLE] === undefined) await build();
-// wrangler requires the folder to exist.
-else await mkdir(dir, { recursive: true });
+
+const notice = isDev && hasDanglingLink(ROOT) ? linkObjectsFolder(ROOT) : null;
+if (notice !== null) process.stdout.write(`${notice}\n`);
+await Promise.all([isDev && startDatabases(), writePrebuiltReference(ROOT)]);
+// Wrangler requires the folder to exist.
+await mkdir(dir, { recursive: true });
+if (isDev && wrangler !== null) recordServer(dir, wrangler.pid);
+if (needsConsole()) await build();
+
+/** A command that uploads nothing leaves the pages of a running `wrangler dev` alone. */
+function needsConsole(): boolean {
+  if (command === "types" || WORKER_ONLY_VARIABLE in process.env) return false;
+  return !(isDryRun(wrangler?.args ?? []) && isServed(dir));
+}
 
 async function startDatabases(): Promise<void> {
-  const wrangler = findStartingWrangler();
-  if (wrangler === null) return;
+  if (wrangler === null || !isStartingBareDev(wrangler)) return;
   // Imported lazily, because its parsers would slow down every rebuild.
   const { provideDatabases } = await import("../../cli/dev/bare-wrangler/provide-databases.ts");
   await provideDatabases(wrangler);
@@ -36,6 +53,12 @@ async function build(): Promise<void> {
   const faultsUrl = isDev
     ? (process.env[FAULTS_VARIABLE] ?? readStack(DATA_DIR)?.faults.url)
     : undefined;
-  await buildConsole(ROOT, { dir, isLocal: faultsUrl !== undefined });
-  if (faultsUrl !== undefined) await addFaults(dir, faultsUrl);
+  const draft = `${dir}.draft-${process.pid}`;
+  try {
+    await buildConsole(ROOT, { dir: draft, isLocal: faultsUrl !== undefined });
+    if (faultsUrl !== undefined) await addFaults(draft, faultsUrl);
+    updateFolder({ dir, draft });
+  } finally {
+    await rm(draft, { recursive: true, force: true });
+  }
 }

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
 import { ROOT } from "../../command-support/install-location.ts";
 import { QUIET_WRANGLER_ENV } from "../../command-support/shell-environment.ts";
-import { childPids, commandLines } from "../../stack/supervisor/processes/process-identity.ts";
+import { commandLines, descendantPids } from "../../stack/supervisor/processes/process-identity.ts";
 import { freeBases } from "../../testing/started-stack.ts";
 
 /** Runs `dev` until it is stopped, or the test ends. */
@@ -40,12 +40,8 @@ export async function runDev(cwd: string, moreArgs: readonly string[]) {
     return { status: reply.status, body: await reply.text() };
   };
   const dataDir = join(cwd, ".edge-kv-patterns");
-  const processes = descendantsOf(child.pid ?? 0);
+  const processes = descendantPids(child.pid ?? 0);
   const running = (name: string) =>
     commandLines().filter(({ pid, line }) => processes.includes(pid) && line.includes(name));
   return { call, dataDir, redisPort, ended, running, stop, output: () => output };
-}
-
-function descendantsOf(pid: number): number[] {
-  return childPids(pid).flatMap((child) => [child, ...descendantsOf(child)]);
 }

@@ -68,7 +68,10 @@ const READY_LINE_PATTERNS = [
 const LINE_MAX_CHARS = 4096;
 
 /** Returns a function that takes the command's output, and calls `onUrl` with the first origin that it announces. */
-export function urlWatcher(onUrl: (origin: string) => void): (output: string) => void {
+export function urlWatcher(
+  onUrl: (origin: string) => void,
+  ignoredPorts: readonly number[] = [],
+): (output: string) => void {
   let partialLine = "";
   let isFound = false;
   return (output) => {
@@ -78,7 +81,7 @@ export function urlWatcher(onUrl: (origin: string) => void): (output: string) =>
     const url = lines
       .map(stripVTControlCharacters)
       .flatMap((line) => READY_LINE_PATTERNS.flatMap((form) => form.exec(line)?.[1] ?? []))
-      .find((one) => URL.canParse(one));
+      .find((one) => URL.canParse(one) && !ignoredPorts.includes(Number(new URL(one).port)));
     if (url === undefined) return;
     isFound = true;
     onUrl(url.replace(/\/\/(?:0\.0\.0\.0|\[::\])/, "//localhost"));

@@ -11,8 +11,9 @@ import { readInvocation } from "../project/invocation.ts";
 import { readProject, stateFolder } from "../project/project.ts";
 import { type Files, projectFolder } from "../project/test/project-folder.ts";
 import { openEnvironment } from "./app-environment.ts";
+import { otherWorkers } from "./app-run.ts";
 import { undeclaredNotice, variablesFile } from "./app-variables.ts";
-import { otherWorkers } from "./app-workers.ts";
+import { usesPackage } from "./app-workers.ts";
 
 const OWN_KEYS = JSON.stringify([
   { id: "local", sha256: "a".repeat(64), tenant: "main", scopes: ["read"] },
@@ -28,10 +29,12 @@ function projectWith(files: Files = {}, shell: NodeJS.ProcessEnv = {}) {
     return openEnvironment({
       project: invocation.project,
       file: variablesFile(invocation),
-      others: otherWorkers(invocation).map((other) => ({
-        project: other.project,
-        file: variablesFile(other),
-      })),
+      others: otherWorkers(invocation)
+        .filter(({ project }) => usesPackage(project))
+        .map((other) => ({
+          project: other.project,
+          file: variablesFile(other),
+        })),
       dataDir,
       stores,
       isSingleDatabase: false,

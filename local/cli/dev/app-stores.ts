@@ -20,7 +20,7 @@ import {
 } from "../../stack/supervisor/ports.ts";
 import { lockDataFolder } from "../../stack/supervisor/processes/folder-lock.ts";
 import { stopLeftovers } from "../../stack/supervisor/processes/orphans.ts";
-import { reserveStackPorts } from "../../stack/supervisor/reserved-ports.ts";
+import { reserveDefaultPorts, reserveStackPorts } from "../../stack/supervisor/reserved-ports.ts";
 import { applyLocalSchema } from "../../stack/supervisor/schema.ts";
 import { planStack, type StackPlan } from "../../stack/supervisor/stack-plan.ts";
 import { StackProcesses } from "../../stack/supervisor/stack-processes.ts";
@@ -84,6 +84,8 @@ export async function startStores(options: StoresOptions): Promise<StartedStores
 
 async function chooseBases({ stores, redisPort, typed }: StoresOptions): Promise<PortBases> {
   const first = redisPort ?? DEFAULT_BASES.redisPort;
+  const isReservedElsewhere = first === DEFAULT_BASES.redisPort && !(await reserveDefaultPorts());
+  if (isReservedElsewhere && redisPort === null) return (await reserveStackPorts()).bases;
   // `dev` does not run the service, so the service's port only has to pass validation.
   const bases = { redisPort: first, port: first < 30_000 ? 60_000 : DEFAULT_BASES.port };
   const problem = validatePortBases(bases);

@@ -15,7 +15,7 @@ import { asList, asText, isTable } from "../project/config-file.ts";
 import { type Invocation, listOptionValues, optionVariables } from "../project/invocation.ts";
 import { type Project, setting, usesCf, variable } from "../project/project.ts";
 import { EXAMPLES_VARIABLE, STORE_VARIABLES } from "../project/store-variables.ts";
-import { previewVariablesPath } from "./vite.ts";
+import { previewVariablesPath, type WorkerInvocation } from "./vite.ts";
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -32,7 +32,7 @@ export interface VariablesFile {
  * Chooses the variables file by Wrangler's rules. In particular, creating a `.dev.vars` would make Wrangler ignore
  * `.env` files and the shell.
  */
-export function variablesFile(invocation: Invocation): VariablesFile {
+export function variablesFile(invocation: WorkerInvocation): VariablesFile {
   const { project, host, args, env } = invocation;
   const inProject = (names: readonly string[]) => names.map((name) => resolve(project.dir, name));
   const shell = shellVariables(project, env);
@@ -56,7 +56,7 @@ export function variablesFile(invocation: Invocation): VariablesFile {
       own: withoutBlanks(all),
     };
   };
-  const built = invocation.servesEarlierBuild ? previewVariablesPath(invocation) : null;
+  const built = previewVariablesPath(invocation);
   if (built !== null) return chooseFile(built, [built], null);
   const explicitFiles = inProject(listOptionValues(args, "--env-file"));
   if (explicitFiles[0] !== undefined) return chooseFile(explicitFiles[0], explicitFiles, shell);
@@ -108,20 +108,25 @@ function withoutBlanks(variables: NodeJS.Dict<string>): Variables {
  * Builds the environment of the app's command. Shell variables take precedence, except for a stale copy of a local
  * store's address.
  *
+ * @param invocation null for a task runner, which must not pass one Worker's own variables to the others
  * @param added the variables that `dev` provides
  */
 export function commandEnvironment(
-  { host, env }: Invocation,
+  invocation: Invocation | null,
   { path, own }: VariablesFile,
   added: Variables,
 ): NodeJS.ProcessEnv {
+  const env = invocation?.env ?? process.env;
   const shell = withoutBlanks(process.env);
   const refreshed = Object.entries(added).filter(
     ([name]) => name in own && env[name] === own[name],
   );
   // Programs other than Wrangler do not read `.dev.vars`. Frameworks do load `.env` files themselves, and expand their
   // values.
-  const isLoadedByHost = host === "wrangler" || !basename(path).startsWith(".dev.vars");
+  const isLoadedByHost =
+    invocation === null ||
+    invocation.host === "wrangler" ||
+    !basename(path).startsWith(".dev.vars");
   const devVars = isLoadedByHost ? {} : parseEnv(readFileSync(path, "utf8"));
   return { ...process.env, ...added, ...devVars, ...shell, ...Object.fromEntries(refreshed) };
 }

@@ -1,21 +1,22 @@
 /** @module The Workers that one `dev` runs together, and the checks that they will see the same data. */
-import { relative } from "node:path";
+import { existsSync } from "node:fs";
+import { join, relative } from "node:path";
 import { pagePath } from "../../command-support/install-location.ts";
 import { getDependency } from "../../command-support/manifest.ts";
-import { ALL_CLASSES, STORE_SETTINGS } from "../project/app-needs.ts";
-import type { Invocation } from "../project/invocation.ts";
+import { ALL_CLASSES, neededStores, STORE_SETTINGS, type Store } from "../project/app-needs.ts";
+import { asText, valueAt } from "../project/config-file.ts";
 import {
+  findBinding,
   hasObject,
   isBoundElsewhere,
   type Project,
   projectSources,
-  readProject,
   variable,
 } from "../project/project.ts";
 import { STORE_VARIABLES } from "../project/store-variables.ts";
 import type { Variables, VariablesFile } from "./app-variables.ts";
+import { mentionsPackage, PACKAGE, workspaceSources } from "./workspace-sources.ts";
 
-const PACKAGE = "edge-kv-patterns";
 export const SEVERAL_WORKERS_GUIDE = pagePath("docs/guides/several-workers.md");
 
 const SHARED_SETTINGS = [
@@ -35,26 +36,46 @@ export interface ProvidedWorker extends AppWorker {
   readonly variables: Variables;
 }
 
-/** Lists the command's other Workers that use this package. Wrangler gives them its environment, but none of its other options. */
-export function otherWorkers({
-  otherConfigs = [],
-  project: first,
-  host,
-  env,
-}: Invocation): Invocation[] {
-  return otherConfigs
-    .map((path) => readProject(path, first.environment))
-    .filter(usesPackage)
-    .map((project) => ({ project, host, env, args: [] }));
-}
-
 /** The sources alone do not tell, because the imports may be in a folder that several Workers share. */
-function usesPackage(project: Project): boolean {
+export function usesPackage(project: Project): boolean {
   return (
     getDependency(project.manifest, PACKAGE) !== undefined ||
     ALL_CLASSES.some((name) => hasObject(project, name)) ||
-    projectSources(project).some((text) => text.includes(PACKAGE))
+    mentionsPackage(projectSources(project)) ||
+    workspaceSources(project).length > 0
   );
+}
+
+/** Lists the stores that a Worker needs, for its own code and for that of its workspace packages. */
+export function workerStores(project: Project, dataDir: string): Store[] {
+  const sources = projectSources(project);
+  const hasRedis = (id: string) => existsSync(join(dataDir, "redis", id));
+  // Before 0.13.0, a workspace package's ring, quorum and shards ran in the main Redis. New nodes would hide that data.
+  const hasOneRedis = hasRedis("main") && !hasRedis("node-1");
+  const indirect = neededStores([...sources, ...workspaceSources(project)], project).filter(
+    (store) => store !== "redis-nodes" || !hasOneRedis,
+  );
+  return [...new Set([...neededStores(sources, project), ...indirect])];
+}
+
+/** Warns about classes that are bound to a Worker outside the run, whose objects do not get this run's stores. */
+export function outsideOwnerWarnings(projects: readonly Project[]): string[] {
+  const running = projects.map(workerName);
+  return projects.flatMap((project) => {
+    const ownerOf = (name: string) => asText(valueAt(findBinding(project, name), "script_name"));
+    const classes = ALL_CLASSES.filter(
+      (name) => isBoundElsewhere(project, name) && !running.includes(ownerOf(name)),
+    );
+    if (classes.length === 0) return [];
+    const owners = [...new Set(classes.map(ownerOf))].join(" and ");
+    return `Warning: ${configName(project)} binds ${classes.join(", ")} to ${owners}, which this dev does not run. A separate dev has its own databases, so the Workers would see different data, and messages would never be handled. Give one dev all their configurations with -c: see ${SEVERAL_WORKERS_GUIDE}.`;
+  });
+}
+
+function workerName({ config, environment }: Project): string | undefined {
+  const name = asText(valueAt(config, "name"));
+  if (environment === undefined) return name;
+  return asText(valueAt(config, "env", environment, "name")) ?? `${name}-${environment}`;
 }
 
 /** The value that the user gives a Worker, locally or in its configuration. */

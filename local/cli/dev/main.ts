@@ -12,20 +12,30 @@ import { readStack } from "../../stack/stack-file.ts";
 import { checkDataFolder } from "../../stack/supervisor/data-folder.ts";
 import { isPortInUse } from "../../stack/supervisor/ports.ts";
 import { onLauncherExit } from "../../stack/supervisor/processes/exit-with-parent.ts";
-import { tryLockFolder } from "../../stack/supervisor/processes/folder-lock.ts";
+import { type FolderLock, tryLockFolder } from "../../stack/supervisor/processes/folder-lock.ts";
 import { removeDevVars } from "../../stack/supervisor/worker/dev-vars.ts";
 import { startConsole } from "../console/server.ts";
 import { runCommand } from "../exec/run-command.ts";
-import { mountPaths, neededStores, STORES } from "../project/app-needs.ts";
+import { mountPaths, STORES } from "../project/app-needs.ts";
 import { isNodeDevServer } from "../project/framework.ts";
-import { getOption, type Invocation, readInvocation } from "../project/invocation.ts";
+import type { Invocation } from "../project/invocation.ts";
 import { appDataDir, packageDir } from "../project/locate.ts";
-import { type Project, projectSources, setting, stateFolder } from "../project/project.ts";
-import { type AppCommand, appCommand, commandWords, urlWatcher } from "./app-command.ts";
+import { type Project, projectSources } from "../project/project.ts";
+import { type AppCommand, appCommand, urlWatcher } from "./app-command.ts";
+import { chooseDataDir, stateDir } from "./app-data.ts";
 import { type AppEnvironment, openEnvironment } from "./app-environment.ts";
 import { clearApp, type RunningApp, readApp, writeApp } from "./app-file.ts";
-import { commandEnvironment, type Variables, variablesFile } from "./app-variables.ts";
-import { type AppWorker, otherWorkers, SEVERAL_WORKERS_GUIDE } from "./app-workers.ts";
+import { devSetting, otherServerPorts, reserveWranglerPorts } from "./app-ports.ts";
+import { type AppRun, readRun } from "./app-run.ts";
+import { appSummary } from "./app-summary.ts";
+import { commandEnvironment, variablesFile } from "./app-variables.ts";
+import {
+  type AppWorker,
+  outsideOwnerWarnings,
+  SEVERAL_WORKERS_GUIDE,
+  usesPackage,
+  workerStores,
+} from "./app-workers.ts";
 import { findMount } from "./find-mount.ts";
 import { type SideWorker, startSideWorker } from "./objects/side-worker.ts";
 import { cookieDomainWarning, examplesArguments } from "./route-host.ts";
@@ -53,7 +63,7 @@ const { options, passedOn } = readCommandLine(
         value: "FILE",
         short: "c",
         isList: true,
-        help: "a Wrangler configuration. Repeat it to run several Workers on the same stores; the first gets the requests",
+        help: "a Wrangler configuration. Repeat it to run several Workers on the same stores; the first gets the requests. Beside a command such as turbo run dev, it names the Workers that the command runs",
       },
       with: {
         kind: "text",
@@ -83,7 +93,7 @@ const { options, passedOn } = readCommandLine(
       data: {
         kind: "text",
         value: "DIR",
-        help: `folder for the stores' data and keys (default ${DATA_DIR_NAME})`,
+        help: `folder for the stores' data and keys (default: ${DATA_DIR_NAME} beside the first configuration, unless this folder's has data)`,
       },
     },
     passedOn: `form the command to run, or are options for wrangler dev: ${withArguments(USAGE, "-- vite")}`,
@@ -99,7 +109,8 @@ Exit code: 0 after a signal, otherwise the command's.`,
   argv[0]?.startsWith("-") ? argv : ["--", ...argv],
 );
 const typed = { usage: USAGE, argv };
-const dataDir = appDataDir(options.data);
+/** Where other commands that run in this folder look for the app. */
+const currentDataDir = appDataDir(options.data);
 const log = (line: string) => void process.stdout.write(`${line}\n`);
 const printError = (error: unknown) =>
   void process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
@@ -123,79 +134,108 @@ if (stopped.aborted) log("\nStopped. Your data is kept.");
 process.stdout.write("", () => process.exit());
 
 async function dev(): Promise<number> {
-  const configs = options.config?.split(",").flatMap((path) => ["--config", path]) ?? [];
-  if (configs.length > 0 && passedOn[0]?.startsWith("-") === false)
-    throw new Error(
-      `--config cannot be combined with a command. Pass it to ${passedOn[0]} instead.`,
-    );
-  const userArgs = [...configs, ...passedOn];
-  const words = commandWords(userArgs);
-  const invocation = readInvocation(words);
-  const { project } = invocation;
+  const configs = options.config?.split(",") ?? [];
+  const run = readRun({ configs, passedOn, cwd: process.cwd(), env: process.env });
+  const [first] = run.workers;
   // Only the default command needs a Wrangler configuration. A custom command may configure its Worker differently.
-  if (project.file === null && userArgs.length === 0)
+  if (first.project.file === null && configs.length + passedOn.length === 0)
     throw new Error(
       `There is no Wrangler configuration in ${process.cwd()}. Run this in your Worker's folder, or create a Worker with the init command. To run the ready-made service, use ${commandText("start")}.`,
     );
-  const command = appCommand(words, options.port);
-  makeDataDir(dataDir);
-  checkDataFolder(dataDir);
-  const lock = await tryLockFolder(join(dataDir, "app"));
-  if (lock === null) throw alreadyRunning("this project", readApp(dataDir));
+  const command = appCommand(run.words, options.port);
+  const { dataDir, notice } =
+    options.data === null
+      ? chooseDataDir(run, currentDataDir)
+      : { dataDir: currentDataDir, notice: null };
+  if (notice !== null) log(notice);
+  const locks: FolderLock[] = [];
   try {
-    if (command.isWrangler) await assertPortFree(command, project);
-    const sources = projectSources(project);
-    const requested = STORES.filter((store) => options.with?.split(",").includes(store));
-    const { file } = prepareWorker(invocation);
-    const others = otherWorkers(invocation).map(prepareOtherWorker);
-    // Every Worker gets every store, because one's Durable Objects do the work of the others.
-    const othersStores = others.flatMap((other) =>
-      neededStores(projectSources(other.project), other.project),
-    );
-    const environment = await openEnvironment({
-      project,
-      file,
-      others,
-      dataDir,
-      stores: [...neededStores(sources, project), ...othersStores, ...requested],
-      isSingleDatabase: options["single-database"],
-      redisPort: options["redis-port"],
-      typed,
-      stopped,
-      log,
-    });
-    let worker: SideWorker | null = null;
-    try {
-      throwIfStopped(stopped);
-      const paths = options.mount === null ? mountPaths(sources) : [options.mount];
-      // All Workers share the command's environment, which would override their `.env` files.
-      const shared = Object.entries(environment.variables).filter(([name]) =>
-        others.every((other) => !(name in other.file.own)),
-      );
-      const env = commandEnvironment(invocation, file, Object.fromEntries(shared));
-      if (isNodeDevServer(invocation))
-        worker = await startSideWorker({ project, env, stopped, log });
-      throwIfStopped(stopped);
-      for (const warning of [
-        servedSecretsWarning(invocation, dataDir),
-        cookieDomainWarning(invocation, file),
-      ])
-        if (warning !== null) log(warning);
-      const args = [
-        ...command.args,
-        ...(command.isWrangler ? examplesArguments(project, env) : []),
-      ];
-      return await runApp(
-        { ...command, args },
-        { environment, env, paths, variablesPath: file.path, worker, project },
-      );
-    } finally {
-      await worker?.stop();
-      clearApp(dataDir);
-      await environment.close();
+    for (const dir of appFolders(dataDir)) {
+      makeDataDir(dir);
+      checkDataFolder(dir);
+      const lock = await tryLockFolder(join(dir, "app"));
+      if (lock === null) throw alreadyRunning("this project", readApp(dir));
+      locks.push(lock);
     }
+    return await serve(run, command, dataDir);
   } finally {
-    await lock.release();
+    for (const lock of locks) await lock.release();
+  }
+}
+
+/** The folders in which other commands can find the running app. */
+function appFolders(dataDir: string): Set<string> {
+  return new Set([dataDir, currentDataDir]);
+}
+
+/** Provides the stores and variables while the command runs. */
+async function serve(run: AppRun, command: AppCommand, dataDir: string): Promise<number> {
+  const { own, workers, isListed } = run;
+  const [first, ...rest] = workers;
+  const { project } = own ?? first;
+  if (command.isWrangler) await assertPortFree(command, project);
+  const requested = STORES.filter((store) => options.with?.split(",").includes(store));
+  const users = rest.filter((other) => isListed || usesPackage(other.project));
+  const main = prepareWorker(first, dataDir);
+  // `--with` says that the sources do not show what the Workers need.
+  const others = (requested.length > 0 ? rest : users).map((one) =>
+    prepareOtherWorker(one, dataDir),
+  );
+  const environment = await openEnvironment({
+    ...main,
+    others,
+    dataDir,
+    // Every Worker gets every store, because one's Durable Objects do the work of the others.
+    stores: [
+      ...[first, ...users].flatMap((one) => workerStores(one.project, dataDir)),
+      ...requested,
+    ],
+    isSingleDatabase: options["single-database"],
+    redisPort: options["redis-port"],
+    typed,
+    stopped,
+    log,
+  });
+  let worker: SideWorker | null = null;
+  try {
+    throwIfStopped(stopped);
+    const fileOf = (one: Project) => (others.find((other) => other.project === one) ?? main).file;
+    // All Workers share the command's environment, which would override their `.env` files.
+    const shared = Object.entries(environment.variables).filter(([name]) =>
+      others.every((other) => !(name in other.file.own)),
+    );
+    const env = commandEnvironment(own, fileOf(project), Object.fromEntries(shared));
+    if (own !== null && isNodeDevServer(own))
+      worker = await startSideWorker({ project, env, stopped, log });
+    const args = [...command.args];
+    if (command.isWrangler) args.push(...examplesArguments(project, env));
+    if (command.isWrangler && args.includes("dev"))
+      args.push(...(await reserveWranglerPorts(project, args)));
+    throwIfStopped(stopped);
+    const servers = workers.filter(({ server }) => server === undefined);
+    for (const warning of [
+      ...outsideOwnerWarnings(workers.map((one) => one.project)),
+      ...servers.map((server) => servedSecretsWarning(server, dataDir)),
+      ...servers.map((server) => cookieDomainWarning(server, fileOf(server.project))),
+    ])
+      if (warning !== null) log(warning);
+    return await runApp(
+      { ...command, args },
+      {
+        project,
+        objectsDir: stateDir(run),
+        otherPorts: own === null ? otherServerPorts(servers) : [],
+        environment,
+        env,
+        variablesPath: fileOf(project).path,
+        worker,
+        dataDir,
+      },
+    );
+  } finally {
+    await worker?.stop();
+    for (const dir of appFolders(dataDir)) clearApp(dir);
+    await environment.close();
   }
 }
 
@@ -207,23 +247,23 @@ function alreadyRunning(where: string, app: RunningApp | null): Error {
 }
 
 /** Chooses a Worker's variables file. The `.dev.vars` of a killed run goes first, because it would hide the user's `.env` files and shell. */
-function prepareWorker(invocation: Invocation): AppWorker {
+function prepareWorker(invocation: Invocation, dataDir: string): AppWorker {
   const { project } = invocation;
   if (readStack(dataDir) === null) removeDevVars(join(project.dir, ".dev.vars"), null);
   return { project, file: variablesFile(invocation) };
 }
 
 /** Throws if the Worker has a `dev` of its own, whose variables this one would replace. */
-function prepareOtherWorker(invocation: Invocation): AppWorker {
+function prepareOtherWorker(invocation: Invocation, dataDir: string): AppWorker {
   const { dir } = invocation.project;
   const app = readApp(join(dir, DATA_DIR_NAME));
   if (app !== null) throw alreadyRunning(dir, app);
-  return prepareWorker(invocation);
+  return prepareWorker(invocation, dataDir);
 }
 
-/** Throws if the configured port is in use. Without a fixed port, Wrangler picks a free one itself. */
+/** Throws if the configured port is in use. */
 async function assertPortFree({ args }: AppCommand, project: Project): Promise<void> {
-  const port = Number(getOption(args, "--port") ?? setting(project, "dev", "port") ?? 0);
+  const port = Number(devSetting(project, args, "port") ?? 0);
   if (!port || !(await isPortInUse(port))) return;
   let freePort = port + 1;
   while (freePort < port + FREE_PORT_TRIES && (await isPortInUse(freePort))) freePort += 1;
@@ -235,13 +275,15 @@ async function assertPortFree({ args }: AppCommand, project: Project): Promise<v
   );
 }
 
-interface AppRun {
+interface PreparedApp {
   readonly project: Project;
+  readonly objectsDir: string;
+  /** The ports of the command's other dev servers. */
+  readonly otherPorts: readonly number[];
   readonly environment: AppEnvironment;
   /** The command's environment. */
   readonly env: NodeJS.ProcessEnv;
-  /** Candidate paths of the tooling mount. */
-  readonly paths: readonly string[];
+  readonly dataDir: string;
   readonly variablesPath: string;
   /** Has the Durable Objects and the tooling mount if the command runs in Node. */
   readonly worker: SideWorker | null;
@@ -250,9 +292,19 @@ interface AppRun {
 /** Resolves with the exit code for this process, once the command and its children have ended. */
 async function runApp(
   command: AppCommand,
-  { environment, env, paths, variablesPath, worker, project }: AppRun,
+  {
+    project,
+    objectsDir,
+    otherPorts,
+    environment,
+    env,
+    variablesPath,
+    worker,
+    dataDir,
+  }: PreparedApp,
 ): Promise<number> {
   const { key, variables } = environment;
+  const paths = options.mount === null ? mountPaths(projectSources(project)) : [options.mount];
   const ended = new AbortController();
   const announce = async (origin: string) => {
     clearTimeout(hint);
@@ -265,10 +317,10 @@ async function runApp(
     });
     const { link } = await startConsole(app);
     if (ended.signal.aborted || stopped.aborted) return;
-    writeApp(dataDir, app);
+    for (const dir of appFolders(dataDir)) writeApp(dir, app);
     log(
       appSummary({
-        project,
+        objectsDir,
         origin,
         worker,
         app,
@@ -280,7 +332,10 @@ async function runApp(
       }),
     );
   };
-  const watch = urlWatcher((origin) => void announce(origin).catch(printError));
+  const watch = urlWatcher(
+    (origin) => void announce(origin).catch(printError),
+    options.port === null ? otherPorts : [],
+  );
   const hint = setTimeout(
     () =>
       log(
@@ -316,52 +371,4 @@ async function runApp(
       `The app's command exited with code ${exitCode}, so everything was stopped. Your data is kept.`,
     );
   return exitCode;
-}
-
-/** The details that `dev` prints once the app responds. */
-interface Summary {
-  readonly project: Project;
-  readonly origin: string;
-  readonly worker: SideWorker | null;
-  readonly app: RunningApp;
-  readonly consoleLink: string;
-  /** Why the console cannot reach the app's data, or null. */
-  readonly mountProblem: string | null;
-  /** The variables that `dev` added to `variablesPath`. */
-  readonly variables: Variables;
-  readonly variablesPath: string;
-  readonly dataDir: string;
-}
-
-function appSummary(summary: Summary): string {
-  const { origin, worker, app, consoleLink, mountProblem, variables, dataDir } = summary;
-  const { UPSTASH_REDIS_REST_URL: redis, DATABASE_URL: postgres, INSTANCE: instance } = variables;
-  const file = relative(".", summary.variablesPath);
-  const rows: readonly (readonly [name: string, value: string | undefined])[] = [
-    ["App", origin],
-    ["Worker", worker ? `${worker.origin}  (your entry, without the framework)` : undefined],
-    ["Console", consoleLink + (mountProblem === null ? "" : "  (no data yet: see below)")],
-    ["API", mountProblem === null ? `${app.url}  (key: ${app.key})` : undefined],
-    ["Redis", redis && redis + ("REDIS_NODES" in variables ? "  (with nodes and shards)" : "")],
-    ["Postgres", postgres],
-    [
-      "Instance",
-      instance &&
-        `${instance}, which has this project's earlier data. To use another, set INSTANCE in ${file}`,
-    ],
-    ["Variables", `added to ${file} until you stop`],
-    ["Data", `${relative(".", dataDir) || "."} and ${stateFolder(summary.project)}`],
-    ["Stop", "Ctrl-C"],
-  ];
-  const lines = rows.flatMap(([name, value]) =>
-    value === undefined ? [] : `  ${name.padEnd(11)}${value}`,
-  );
-  const problem =
-    mountProblem === null
-      ? ""
-      : `\nYour app is running. Only the console, export and import need one more step to reach its data: ${mountProblem}\n`;
-  const hint = worker
-    ? "\nThe dev server may warn that it has no Durable Object classes. The library uses the Worker's.\n"
-    : "";
-  return `\n${lines.join("\n")}\n${hint}${problem}`;
 }

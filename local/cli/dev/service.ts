@@ -13,6 +13,8 @@ import { readStack } from "../../stack/stack-file.ts";
 import { DEFAULT_BASES, devPort } from "../../stack/supervisor/ports.ts";
 import { runStack } from "../../stack/supervisor/run-stack.ts";
 import { runWranglerDev, wranglerDevPlan } from "../../stack/supervisor/worker/wrangler-dev.ts";
+import { linkObjectsFolder } from "./bare-wrangler/objects-folder.ts";
+import { secondWranglerWarning } from "./bare-wrangler/wrangler-process.ts";
 
 const { options, given, passedOn } = readCommandLine({
   usage: "npm run dev",
@@ -38,6 +40,11 @@ const { options, given, passedOn } = readCommandLine({
 });
 const dataDir = resolve(options.data ?? DATA_DIR);
 const runningStack = readStack(dataDir);
+for (const notice of [
+  dataDir === DATA_DIR ? linkObjectsFolder(ROOT) : null,
+  runningStack && secondWranglerWarning(runningStack),
+])
+  if (notice !== null) process.stdout.write(`${notice}\n`);
 if (runningStack === null) {
   const port = options.port ?? DEFAULT_BASES.port;
   await runStack({

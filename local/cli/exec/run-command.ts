@@ -5,7 +5,8 @@
  * 1. The command has its own process group, so Ctrl-C reaches it only once, forwarded from here, and its children can
  *    be found.
  * 2. On Linux, a child that has left the group is found by an environment variable that identifies the run.
- * 3. A process that is still running 5 s after being signaled is killed.
+ * 3. A task runner such as Turborepo removes that variable too, so stopping also ends the command's descendants.
+ * 4. A process that is still running 5 s after being signaled is killed.
  */
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -15,7 +16,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { certificateEnv } from "../../stack/dependencies/ca-certificates.ts";
 import { exitWithThisProcess } from "../../stack/supervisor/processes/exit-with-parent.ts";
 import {
+  descendantPids,
   findPidsByEnv,
+  identify,
+  isRunning,
+  type ProcessIdentity,
   processGroup,
   signal,
 } from "../../stack/supervisor/processes/process-identity.ts";
@@ -61,7 +66,9 @@ export async function runCommand(command: Command): Promise<number> {
     return code === "ENOENT" ? EXIT_NOT_FOUND : EXIT_CANNOT_RUN;
   }
   const onResize = () => signal(-pid, "SIGWINCH");
+  let descendants: readonly ProcessIdentity[] = [];
   const onStop = () => {
+    descendants = descendantPids(pid).flatMap((one) => identify(one) ?? []);
     signal(-pid, stopped.reason);
     setTimeout(() => child.kill("SIGKILL"), GRACE_MS).unref();
   };
@@ -70,7 +77,11 @@ export async function runCommand(command: Command): Promise<number> {
   const [code, name] = (await once(child, "exit")) as [number, null] | [null, NodeJS.Signals];
   process.off("SIGWINCH", onResize);
   stopped.removeEventListener("abort", onStop);
-  await terminateChildren(pid, { mark: `${RUN_VARIABLE}=${run}`, wereAsked: stopped.aborted });
+  await terminateChildren(pid, {
+    mark: `${RUN_VARIABLE}=${run}`,
+    descendants,
+    wereSignaled: stopped.aborted,
+  });
   return name === null ? code : exitCodeForSignal(name);
 }
 
@@ -79,14 +90,23 @@ export function exitCodeForSignal(name: NodeJS.Signals): number {
   return EXIT_SIGNAL_BASE + constants.signals[name];
 }
 
+interface Children {
+  readonly mark: string;
+  readonly descendants: readonly ProcessIdentity[];
+  readonly wereSignaled: boolean;
+}
+
 async function terminateChildren(
   group: number,
-  { mark, wereAsked: wereSignaled }: { readonly mark: string; readonly wereAsked: boolean },
+  { mark, descendants, wereSignaled }: Children,
 ): Promise<void> {
   // On Linux, find processes by the environment marker rather than by group. A group lookup would include zombies,
   // which many containers never reap.
-  const listRemainingPids = () =>
+  const listMembers = () =>
     process.platform === "linux" ? findPidsByEnv(mark) : signal(-group, "SIGCONT") ? [-group] : [];
+  const listRemainingPids = () => [
+    ...new Set([...listMembers(), ...descendants.filter(isRunning).map(({ pid }) => pid)]),
+  ];
   // A second signal would interrupt the group members that are already cleaning up.
   const isSignaled = (pid: number) => wereSignaled && (processGroup(pid) ?? group) === group;
   for (const pid of listRemainingPids()) if (!isSignaled(pid)) signal(pid, "SIGTERM");

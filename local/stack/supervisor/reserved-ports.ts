@@ -7,7 +7,7 @@
  * exits. The blocks lie below the ephemeral port range.
  */
 import { createServer, type Server } from "node:net";
-import { arePortsFree, type PortBases, REDIS_PORTS, WORKER_PORTS } from "./ports.ts";
+import { arePortsFree, DEFAULT_BASES, type PortBases, REDIS_PORTS, WORKER_PORTS } from "./ports.ts";
 
 const FIRST_PORT = 12_000;
 const BLOCK_COUNT = 83;
@@ -38,6 +38,14 @@ export async function reserveStackPorts(): Promise<ReservedPorts> {
   throw new Error(
     `There are not enough free ports between ${FIRST_PORT} and ${last}. Stop other stacks or test runs, then try again.`,
   );
+}
+
+/**
+ * Reserves the stores' default ports until this process exits, by listening on the port below them. Returns false if
+ * another process has reserved them. Call it before you probe them, because a probe briefly occupies its port.
+ */
+export async function reserveDefaultPorts(): Promise<boolean> {
+  return (await listenOn(DEFAULT_BASES.redisPort - 1)) !== null;
 }
 
 const singlePorts = generateReservedPorts();

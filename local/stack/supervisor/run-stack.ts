@@ -11,8 +11,10 @@ import { ensureRedisServer } from "../dependencies/redis-server.ts";
 import { appInstance } from "./app-instance.ts";
 import { addFaults, buildConsole, SWAGGER_UI } from "./console-files.ts";
 import { workerPlan } from "./node-processes.ts";
+import { DEFAULT_BASES } from "./ports.ts";
 import { onLauncherExit } from "./processes/exit-with-parent.ts";
 import type { ProcessPlan } from "./processes/managed-process.ts";
+import { reserveDefaultPorts } from "./reserved-ports.ts";
 import { type StackOptions, serveStack } from "./stack.ts";
 import type { StackPlan } from "./stack-plan.ts";
 import { ownWorkerVariables, stackSummary } from "./stack-summary.ts";
@@ -34,6 +36,8 @@ export async function runStack(options: RunStackOptions): Promise<void> {
   const { dataDir, isSingleDatabase } = options;
   const startedAtMs = performance.now();
   const log = (line: string) => process.stdout.write(`${line}\n`);
+  // A `dev` that starts at the same moment can choose other ports, which this stack cannot.
+  if (options.bases.redisPort === DEFAULT_BASES.redisPort) await reserveDefaultPorts();
   if (!(await ensureRedisServer(log))) process.exit(1);
   const devVarsPath = options.devVarsPath ?? checkoutDevVars(dataDir);
   const stopped = stopOnSignals(log);

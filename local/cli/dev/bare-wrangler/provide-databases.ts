@@ -14,7 +14,8 @@ import { exportLine } from "../../../stack/supervisor/stack-summary.ts";
 import { removeDevVars } from "../../../stack/supervisor/worker/dev-vars.ts";
 import { getOption, type Invocation } from "../../project/invocation.ts";
 import { readProject } from "../../project/project.ts";
-import { type WranglerProcess, wranglerArguments } from "./wrangler-process.ts";
+import { linkObjectsFolder } from "./objects-folder.ts";
+import { secondWranglerWarning, type WranglerProcess } from "./wrangler-process.ts";
 import { devVarsPath, ownDatabaseSettings, wranglerUrl } from "./wrangler-settings.ts";
 
 const POLL_MS = 25;
@@ -44,6 +45,8 @@ async function provide({ pid, args }: WranglerProcess): Promise<string> {
   const own = ownDatabaseSettings(invocation);
   if (own.length > 0)
     return `Not starting the local databases, because you have set ${own.join(", ")}.`;
+  const notice = getOption(args, "--persist-to") === undefined ? linkObjectsFolder(ROOT) : null;
+  if (notice !== null) log(notice);
   const url = await wranglerUrl(invocation);
   if (other !== null) return describeSharing(other, url);
   if (url === null)
@@ -108,8 +111,8 @@ async function startSupervisor(args: readonly string[]): Promise<StackFile> {
 }
 
 function describeSharing(stack: StackFile, url: string | null): string {
-  if (wranglerArguments(stack.worker.pid) !== null)
-    return `Another wrangler dev already serves this checkout at ${stack.url}. Each runs its own Durable Objects on the same data, so stop one of them with Ctrl-C.`;
+  const warning = secondWranglerWarning(stack);
+  if (warning !== null) return warning;
   const notice = `Using the running stack's Redis and Postgres (pid ${stack.pid}).`;
   return url === null ? notice : `${notice}\n${describeAccess({ ...stack, url })}`;
 }

@@ -8,7 +8,10 @@ import { DATA_DIR, ROOT } from "../../../command-support/install-location.ts";
 import { stopSignal } from "../../../command-support/stop-signals.ts";
 import { ensureRedisServer } from "../../../stack/dependencies/redis-server.ts";
 import { arePortsFree, DEFAULT_BASES, REDIS_PORTS } from "../../../stack/supervisor/ports.ts";
-import { reserveStackPorts } from "../../../stack/supervisor/reserved-ports.ts";
+import {
+  reserveDefaultPorts,
+  reserveStackPorts,
+} from "../../../stack/supervisor/reserved-ports.ts";
 import { serveStack } from "../../../stack/supervisor/stack.ts";
 import { watchWrangler } from "./wrangler-process.ts";
 
@@ -23,7 +26,8 @@ void watchWrangler(Number(pid), stopSignal()).then(() => stop.abort());
 try {
   if (!(await ensureRedisServer(log, stop.signal))) process.exit(1);
   // Wrangler has no option for these ports, so take any free ones if the usual ones are in use.
-  const hasUsualPorts = await arePortsFree(DEFAULT_BASES.redisPort, REDIS_PORTS);
+  const hasUsualPorts =
+    (await reserveDefaultPorts()) && (await arePortsFree(DEFAULT_BASES.redisPort, REDIS_PORTS));
   await serveStack({
     root: ROOT,
     dataDir: DATA_DIR,

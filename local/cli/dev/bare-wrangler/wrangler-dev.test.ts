@@ -1,6 +1,15 @@
 /** @module Runs a real `npx wrangler dev` in a copy of the repository. */
 import { execFile, spawn } from "node:child_process";
-import { appendFileSync, cpSync, existsSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -11,7 +20,7 @@ import { readStack, type StackFile } from "../../../stack/stack-file.ts";
 import { DEFAULT_BASES, REDIS_PORTS } from "../../../stack/supervisor/ports.ts";
 import { dataFolderHolder } from "../../../stack/supervisor/processes/folder-lock.ts";
 import {
-  childPids,
+  descendantPids,
   identify,
   isRunning,
   signal,
@@ -40,7 +49,7 @@ beforeAll(() => {
 
 const node = (...args: string[]) =>
   promisify(execFile)(process.execPath, args, { cwd: clone, env });
-const family = (pid: number): number[] => [pid, ...childPids(pid).flatMap(family)];
+const family = (pid: number): number[] => [pid, ...descendantPids(pid)];
 
 function addFile(name: string, text: string): void {
   writeFileSync(join(clone, name), text);
@@ -125,6 +134,37 @@ it("leaves no process after Ctrl-C or kill -9, and keeps the data", async () => 
       [".dev.vars", ".local/stack.json"].filter((path) => existsSync(join(clone, path))),
     ).toEqual([]);
   }
+});
+
+it("keeps its console while other Wrangler commands build, and deploys one without faults", async () => {
+  const wranglerCommand = (...args: string[]) =>
+    node("node_modules/wrangler/bin/wrangler.js", ...args);
+  const builtPage = () => readFileSync(join(dataDir, "console/index.html"), "utf8");
+  const { url } = await wranglerDev();
+  await wranglerCommand("types", "--include-runtime=false");
+  await wranglerCommand("deploy", "--dry-run");
+  expect(await (await fetch(url)).text()).toContain(runningStack().faults.url);
+
+  // The hook, as a real deploy runs it.
+  await node(
+    "--eval",
+    'process.env.WRANGLER_COMMAND = "deploy"; import("./local/build/console/build.ts")',
+  );
+  expect(builtPage()).not.toContain('name="faults"');
+  for (const name of readdirSync(join(dataDir, "console/console")).filter((one) =>
+    one.endsWith(".js"),
+  ))
+    await expect.poll(async () => (await fetch(`${url}/console/${name}`)).status, SLOW).toBe(200);
+});
+
+it("starts empty after .local is deleted", async () => {
+  const first = await wranglerDev();
+  expect((await callKey(runningStack(), { method: "PUT", body: "old" })).ok).toBe(true);
+  signal(-first.pid, "SIGINT");
+  await expect.poll(() => dataFolderHolder(dataDir)).toBeNull();
+  rmSync(dataDir, { recursive: true, maxRetries: 5 });
+  await wranglerDev();
+  expect((await callKey(runningStack())).status).toBe(404);
 });
 
 it("starts nothing if the user has configured a database", async () => {

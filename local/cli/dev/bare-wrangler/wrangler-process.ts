@@ -5,6 +5,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isWindows } from "../../../command-support/native-windows.ts";
+import type { StackFile } from "../../../stack/stack-file.ts";
 import {
   childPids,
   identify,
@@ -27,17 +28,32 @@ export interface WranglerProcess {
   readonly args: readonly string[];
 }
 
-/**
- * Returns the bare `wrangler dev` whose first build this process belongs to, or null. A rebuild does not count, because
- * Wrangler has read its variables by then.
- */
-export function findStartingWrangler(): WranglerProcess | null {
+/** Returns the Wrangler command whose build this process belongs to, or null. */
+export function findWrangler(): WranglerProcess | null {
   if (isWindows()) return null;
   for (const pid of ancestors(process.pid)) {
     const args = wranglerArguments(pid);
-    if (args !== null) return isBareDev(args) && runtimes(pid).length === 0 ? { pid, args } : null;
+    if (args !== null) return { pid, args };
   }
   return null;
+}
+
+/** Whether this is the first build of a bare `wrangler dev`. By the time of a rebuild, it has read its variables. */
+export function isStartingBareDev({ pid, args }: WranglerProcess): boolean {
+  return isBareDev(args) && runtimes(pid).length === 0;
+}
+
+/** Whether these arguments certainly upload nothing. */
+export function isDryRun(args: readonly string[]): boolean {
+  const at = args.findLastIndex((arg) => /^--(?:no-)?dry-?run/i.test(arg));
+  return ["--dry-run", "--dry-run=true"].includes(args[at] ?? "") && args[at + 1] !== "false";
+}
+
+/** Returns a warning if the stack's own Worker already runs in Wrangler, which `npm run dev` starts through a wrapper. */
+export function secondWranglerWarning({ worker, url }: StackFile): string | null {
+  return [worker.pid, ...childPids(worker.pid)].some((pid) => wranglerArguments(pid) !== null)
+    ? `Another wrangler dev already serves this checkout at ${url}. Each runs its own Durable Objects on the same data, so stop one of them with Ctrl-C.`
+    : null;
 }
 
 /** Whether these arguments run the Worker on this machine, with the variables in `.dev.vars`. */
@@ -50,7 +66,7 @@ export function isBareDev(args: readonly string[]): boolean {
 }
 
 /** Returns null if the process is not Wrangler's CLI. */
-export function wranglerArguments(pid: number): readonly string[] | null {
+function wranglerArguments(pid: number): readonly string[] | null {
   const words = processArguments(pid);
   const at = words.findIndex((word) => WRANGLER_CLI.test(word));
   return at === -1 ? null : words.slice(at + 1);

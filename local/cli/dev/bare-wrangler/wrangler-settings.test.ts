@@ -2,7 +2,7 @@ import { basename } from "node:path";
 import { expect, it } from "vitest";
 import { readInvocation } from "../../project/invocation.ts";
 import { type Files, projectFolder } from "../../project/test/project-folder.ts";
-import { isBareDev } from "./wrangler-process.ts";
+import { isBareDev, isDryRun } from "./wrangler-process.ts";
 import { devVarsPath, ownDatabaseSettings, wranglerUrl } from "./wrangler-settings.ts";
 
 function invoke(options: string, files: Files = {}) {
@@ -35,4 +35,15 @@ it("follows the environment's file and --var, and ignores blank values", () => {
   const qa = invoke("-e qa --var REDIS_NODES:[]", files);
   expect(ownDatabaseSettings(qa)).toEqual(["REDIS_NODES"]);
   expect(basename(devVarsPath(qa))).toBe(".dev.vars.qa");
+});
+
+it.for([
+  ["deploy --dry-run --minify", true],
+  ["versions upload --dry-run=true", true],
+  ["deploy", false],
+  ["deploy --dry-run=false", false],
+  ["deploy --dry-run false", false],
+  ["deploy --dry-run --no-dry-run", false],
+] as const)("knows whether %s is a dry run", ([line, expected]) => {
+  expect(isDryRun(line.split(" "))).toBe(expected);
 });

@@ -3,9 +3,9 @@ import { isIPv6 } from "node:net";
 import { basename, join } from "node:path";
 import { DEFAULT_BASES, isPortInUse } from "../../../stack/supervisor/ports.ts";
 import { LOOPBACK } from "../../../stack/supervisor/worker/worker-bindings.ts";
-import { getOption, type Invocation } from "../../project/invocation.ts";
-import { setting } from "../../project/project.ts";
+import type { Invocation } from "../../project/invocation.ts";
 import { STORE_VARIABLES } from "../../project/store-variables.ts";
+import { devSetting } from "../app-ports.ts";
 import { variablesFile } from "../app-variables.ts";
 
 /** How many ports Wrangler tries after the default one, except in CI. Then it takes a random port. */
@@ -28,8 +28,7 @@ export function devVarsPath(invocation: Invocation): string {
 
 /** Predicts the URL, because Wrangler chooses its port after the build. Returns null if the port will be random. */
 export async function wranglerUrl({ project, args, env }: Invocation): Promise<string | null> {
-  const read = (name: string) =>
-    getOption(args, `--${name.replace("_", "-")}`) ?? setting(project, "dev", name);
+  const read = (name: string) => devSetting(project, args, name);
   const ip = String(read("ip") ?? "localhost");
   const host = ANY_ADDRESS.includes(ip) ? LOOPBACK : ip;
   const isCi = Boolean(env["CI"]) && env["CI"] !== "false";

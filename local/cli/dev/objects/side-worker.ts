@@ -24,6 +24,7 @@ import {
   setting,
 } from "../../project/project.ts";
 import { appCommand, urlWatcher } from "../app-command.ts";
+import { reserveWranglerPorts } from "../app-ports.ts";
 import { examplesArguments } from "../route-host.ts";
 import { createProxyState } from "./proxy-state.ts";
 import { hashSecret, RELAY_VARIABLE, type Relay, SECRET_HEADER } from "./wire.ts";
@@ -53,6 +54,7 @@ export async function startSideWorker(options: SideWorkerOptions): Promise<SideW
   if (entry === null) return null;
   const secret = randomUUID();
   const args = prepareWorker(project, entry, await hashSecret(secret));
+  args.push(...(await reserveWranglerPorts(project, args)));
   const proxyState = createProxyState(project.dir);
   let onReady = (_origin: string) => {};
   const ready = new Promise<string>((resolve) => {

@@ -33,12 +33,20 @@ export function signal(pid: number, name: NodeJS.Signals): boolean {
 
 /** Lists the child processes of `pid`. */
 export function childPids(pid: number): readonly number[] {
-  if (process.platform === "linux") return numbers(procFile(`${pid}/task/${pid}/children`));
   try {
+    // Linux lists each child under the thread that started it.
+    if (process.platform === "linux")
+      return readdirSync(`/proc/${pid}/task`).flatMap((id) =>
+        numbers(procFile(`${pid}/task/${id}/children`)),
+      );
     return numbers(execFileSync("pgrep", ["-P", String(pid)], { encoding: "utf8" }));
   } catch {
     return [];
   }
+}
+
+export function descendantPids(pid: number): number[] {
+  return childPids(pid).flatMap((child) => [child, ...descendantPids(child)]);
 }
 
 /** Lists the command lines of all processes on the machine. */
