@@ -7,6 +7,7 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { certificateEnv } from "../../dependencies/ca-certificates.ts";
 import { loadMiniflare } from "../../dependencies/on-demand-dependencies.ts";
 import { attachToSupervisor, failStart, notifySupervisor } from "../processes/ipc-child.ts";
 import { childPids } from "../processes/process-identity.ts";
@@ -62,7 +63,9 @@ const { WORKER_HOST } = process.env;
 const config = JSON.parse(WORKER_HOST ?? "null") as WorkerHostConfig;
 // workerd inherits this environment, and must see neither the secrets in the configuration nor the malloc settings.
 process.env = Object.fromEntries(
-  Object.entries(process.env).filter(([name]) => !/^(WORKER_HOST$|MALLOC_)/.test(name)),
+  Object.entries({ ...process.env, ...certificateEnv() }).filter(
+    ([name]) => !/^(WORKER_HOST$|MALLOC_)/.test(name),
+  ),
 );
 
 const { convertV4MiniflareOptions, Log, LogLevel, Miniflare } = await loadMiniflare();

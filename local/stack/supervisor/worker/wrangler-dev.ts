@@ -12,6 +12,7 @@ import {
   QUIET_WRANGLER_ENV,
 } from "../../../command-support/shell-environment.ts";
 import { onStopSignal } from "../../../command-support/stop-signals.ts";
+import { certificateEnv } from "../../dependencies/ca-certificates.ts";
 import { FAULTS_VARIABLE } from "../console-files.ts";
 import { exitWithThisProcess } from "../processes/exit-with-parent.ts";
 import type { ProcessPlan } from "../processes/managed-process.ts";
@@ -52,6 +53,7 @@ export function wranglerDevPlan(
         cwd: dev.root,
         env: {
           ...process.env,
+          ...certificateEnv(),
           ...QUIET_WRANGLER_ENV,
           [FAULTS_VARIABLE]: controlUrl(dev.stackConfig.bases),
         },
@@ -69,6 +71,7 @@ export async function runWranglerDev(dev: WranglerDev): Promise<number> {
     stdio: "inherit",
     env: {
       ...process.env,
+      ...certificateEnv(),
       ...CLOUD_LOCALE_ENV,
       ...QUIET_WRANGLER_ENV,
       [FAULTS_VARIABLE]: dev.faultsUrl,
