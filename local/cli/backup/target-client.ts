@@ -41,17 +41,14 @@ export function connect(
   { url, key, hasResponded, log, signal }: Connection,
   send: Fetch = targetFetch,
 ): (tenant?: string) => TargetClient {
-  const fetchAs =
-    (tenant?: string): Fetch =>
-    async (address, init) => {
-      const headers = { ...init.headers, ...(tenant && { "Kv-Tenant": tenant }) };
-      const response = await send(address, { ...init, headers }).catch((error: unknown) => {
-        if (hasResponded) log(RETRY_NOTICE);
-        throw error;
-      });
-      hasResponded ||= response.headers.has("Kv-Request-Id");
-      return await withCachedBody(response);
-    };
+  const fetch: Fetch = async (address, init) => {
+    const response = await send(address, init).catch((error: unknown) => {
+      if (hasResponded) log(RETRY_NOTICE);
+      throw error;
+    });
+    hasResponded ||= response.headers.has("Kv-Request-Id");
+    return await withCachedBody(response);
+  };
 
   const requestWith = (service: Service) =>
     requester(async (route, input) => {
@@ -76,8 +73,8 @@ export function connect(
       return result;
     });
 
-  const service = { url, key, deadlineMs: DEADLINE_MS_MAX, clock, random };
-  return (tenant) => ({ request: requestWith({ ...service, fetch: fetchAs(tenant) }) });
+  const service = { url, key, deadlineMs: DEADLINE_MS_MAX, clock, random, fetch };
+  return (tenant) => ({ request: requestWith({ ...service, ...(tenant && { tenant }) }) });
 }
 
 /** Finding the API takes several probes. Those after the target's first response are retried too. */

@@ -31,9 +31,11 @@ export async function startTarget(
   const worker = {
     ...moduleWorker(await bundleSource(SOURCES[kind], { dir: ROOT })),
     bindings: { ...secrets, API_KEYS: JSON.stringify([apiKey]), INSTANCE: randomUUID() },
-    additionalUnboundDurableObjects: ["LimitCounter", "MetricsHub", "SstableStore"].map(
-      (className) => ({ className, useSQLite: true }),
-    ),
+    durableObjects: {
+      LIMIT_COUNTER: { className: "LimitCounter", useSQLite: true },
+      METRICS_HUB: { className: "MetricsHub", useSQLite: true },
+      SSTABLE_STORE: { className: "SstableStore", useSQLite: true },
+    },
   };
   return startMiniflare([worker], QUIET);
 }
