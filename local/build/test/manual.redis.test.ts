@@ -35,7 +35,7 @@ let worker: Miniflare;
 beforeAll(async () => {
   installed = await installPackage(join(import.meta.dirname, "manual"));
   const { folder } = installed;
-  for (const name of ["better-auth", "unstorage"]) {
+  for (const name of ["better-auth", "standardwebhooks", "unstorage"]) {
     await symlink(join(ROOT, "node_modules", name), join(folder, "node_modules", name));
   }
   for (const { name, examples } of PAGES) {

@@ -1,0 +1,58 @@
+/**
+ * @module
+ * Hosts a recipe that uses a store and a queue. After each step, it waits for the test, which may kill the runtime
+ * instead of responding. The recipe's own requests also go to the test, and never to the network.
+ */
+import { env } from "cloudflare:workers";
+import {
+  type Handlers,
+  consumers as realConsumers,
+} from "../../../line-streams/consumers/index.ts";
+import { patterns as realPatterns } from "../../index.ts";
+
+export { PermanentError, RetryAfterError } from "../../../line-streams/consumers/index.ts";
+export { KvError } from "../../index.ts";
+
+const callTest = (binding: "STEPS" | "OUTSIDE", url: string, init?: RequestInit) =>
+  (Reflect.get(env, binding) as Fetcher).fetch(url, init);
+
+async function step<Result>(name: string, work: Promise<Result>): Promise<Result> {
+  const result = await work;
+  await callTest("STEPS", `http://test/${name}`);
+  return result;
+}
+
+function inSteps<Target extends object>(kind: string, target: Target): Target {
+  return new Proxy(Object.create(null), {
+    get:
+      (_, method: string) =>
+      (...args: unknown[]) =>
+        step(`${kind}.${method}`, Reflect.get<object, string>(target, method).apply(target, args)),
+  });
+}
+
+export function patterns(bindings: object) {
+  const kv = realPatterns(bindings, { deadlineMs: 30_000 });
+  return {
+    store: (name: string) => inSteps("store", kv.store(name)),
+    topic: (name: string) => inSteps("topic", kv.topic(name)),
+  };
+}
+
+/** Redelivers sooner after a crash than the recipe would. */
+export function consumers(handlers: Handlers<object>) {
+  for (const topic of Object.values(handlers))
+    Object.assign(topic["sender"] ?? {}, { visibilityMs: 5_000 });
+  return realConsumers(handlers);
+}
+
+export const fetch = (url: string, init: RequestInit) =>
+  step("fetch", callTest("OUTSIDE", url, init));
+
+export const authenticate = ({ headers }: Request) => ({ id: headers.get("User") });
+
+export const sendReminder = (
+  { text }: { text: string },
+  { idempotencyKey }: { idempotencyKey: string },
+) =>
+  fetch("https://mail.example/", { method: "POST", headers: { key: idempotencyKey }, body: text });

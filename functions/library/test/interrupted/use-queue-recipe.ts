@@ -1,0 +1,153 @@
+/** @module Runs a recipe of `docs/recipes/` with `queue-host.ts`, in a runtime that a test can kill after any step. */
+import { hash, randomUUID } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { transform } from "esbuild";
+import { type Miniflare, type Request, Response } from "miniflare";
+import { beforeAll, expect, inject, onTestFinished } from "vitest";
+import { ROOT } from "../../../../local/command-support/install-location.ts";
+import { bundleSource } from "../../../../local/testing/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../../local/testing/miniflare.ts";
+import { parseExamples } from "../../../../local/testing/page-examples.ts";
+import { createTempDir } from "../../../../local/testing/temp-dir.ts";
+import { createClient } from "../../../../shared/client/index.ts";
+
+const KEY = "key-of-the-test";
+/** Long enough for the alarm that revives a consumer after a crash. */
+const RECOVERY = { timeout: 90_000, interval: 200 };
+
+interface Names {
+  /** The store with the outbox. */
+  readonly store: string;
+  readonly topic: string;
+}
+
+/** Returns a function that starts the recipe for one test, with empty stores. */
+export function useQueueRecipe(page: string, names: Names) {
+  let code: string;
+  beforeAll(async () => {
+    const [example] = parseExamples(readFileSync(join(ROOT, "docs/recipes", page), "utf8"));
+    const source = `${example?.code.replace("export default", "const recipe =")}
+      import { bloomSstable } from "../../../bloom-sstable/index.ts";
+      import { lineStreams } from "../../../line-streams/index.ts";
+      import { withTooling } from "../../../tooling/index.ts";
+      import { authenticate, fetch, sendReminder } from "./queue-host.ts";
+      app.post("/cron", (c) => recipe.scheduled({}, c.env).then(() => c.text("")));
+      export default withTooling(recipe, { patterns: [bloomSstable, lineStreams] });`
+      .replace("edge-kv-patterns/durable-objects", "../../../../durable-objects/index.ts")
+      .replace(/edge-kv-patterns(?:\/consumers)?/g, "./queue-host.ts");
+    code = await bundleSource((await transform(source, { loader: "ts" })).code, {
+      dir: import.meta.dirname,
+    });
+  });
+  return async () => {
+    const recipe = new RunningRecipe(code, names);
+    onTestFinished(() => recipe.kill());
+    await recipe.start();
+    return recipe;
+  };
+}
+
+export class RunningRecipe {
+  /** The requests that the recipe has sent to the outside world. */
+  readonly received: { url: string; headers: Record<string, string>; body: string }[] = [];
+  respond: (url: string) => Response = () => new Response();
+  readonly #code: string;
+  readonly #names: Names;
+  readonly #folder = createTempDir();
+  readonly #instance = randomUUID();
+  readonly #hooks = new Map<string, () => Promise<unknown>>();
+  #runtime: Miniflare | undefined;
+  #origin = "";
+
+  constructor(code: string, names: Names) {
+    this.#code = code;
+    this.#names = names;
+  }
+
+  async start(): Promise<void> {
+    const apiKey = {
+      id: "test",
+      sha256: hash("sha256", KEY),
+      tenant: "main",
+      scopes: ["read", "write"],
+    };
+    const worker = {
+      ...moduleWorker(this.#code),
+      bindings: {
+        ...inject("workerBindings"),
+        INSTANCE: this.#instance,
+        API_KEYS: JSON.stringify([apiKey]),
+      },
+      durableObjects: {
+        SSTABLE_STORE: { className: "SstableStore", useSQLite: true },
+        STREAM_MONITOR: { className: "StreamMonitor", useSQLite: true },
+      },
+      serviceBindings: {
+        STEPS: async ({ url }: Request) => {
+          const step = new URL(url).pathname.slice(1);
+          const hook = this.#hooks.get(step);
+          this.#hooks.delete(step);
+          await hook?.();
+          return new Response();
+        },
+        OUTSIDE: async (request: Request) => {
+          const { url, headers } = request;
+          this.received.push({
+            url,
+            headers: Object.fromEntries(headers),
+            body: await request.text(),
+          });
+          return this.respond(url);
+        },
+      },
+    };
+    this.#runtime = startMiniflare([worker], { ...QUIET, resourcePersistencePath: this.#folder });
+    this.#origin = (await this.#runtime.ready).origin;
+  }
+
+  /** Miniflare ends its runtime with SIGKILL. */
+  async kill(): Promise<void> {
+    await this.#runtime?.dispose();
+  }
+
+  get #kv() {
+    return createClient({ url: `${this.#origin}/_kv`, key: KEY, deadlineMs: 30_000 });
+  }
+
+  get store() {
+    return this.#kv.store(this.#names.store);
+  }
+
+  get topic() {
+    return this.#kv.topic(this.#names.topic);
+  }
+
+  async call(method: string, path: string, { body = "", user = "ann" } = {}) {
+    const response = await fetch(this.#origin + path, { method, body, headers: { User: user } });
+    return { status: response.status, text: await response.text() };
+  }
+
+  /** The next such step takes effect, but returns only after `meanwhile`. */
+  pauseAfter(step: string, meanwhile: () => Promise<unknown>): void {
+    this.#hooks.set(step, meanwhile);
+  }
+
+  /** Kills the runtime once `action` has led to this step, and restarts it on the same data. */
+  async crashAfter(step: string, action: () => Promise<unknown>): Promise<void> {
+    this.pauseAfter(step, () => new Promise(() => {}));
+    void action().catch(() => {});
+    await expect.poll(() => [...this.#hooks.keys()]).not.toContain(step);
+    await this.kill();
+    await this.start();
+  }
+
+  /** Fires the cron trigger, and waits until every message that is due has been handled. */
+  async settle(): Promise<void> {
+    expect(await this.call("POST", "/cron")).toMatchObject({ status: 200 });
+    expect((await this.store.list({ prefix: "outbox:" })).items).toEqual([]);
+    await expect
+      .poll(async () => (await this.topic.stats()).groups, RECOVERY)
+      .toMatchObject([{ lag: 0, pending: 0 }]);
+  }
+}
