@@ -24,7 +24,7 @@ export function tenantLookup<Args extends unknown[]>(
   if (typeof tenant === "function")
     return async (...args) => parseTenant(method, await tenant(...args));
   const constant: unknown = tenant;
-  if (typeof constant !== "string" && constant !== null && !(constant instanceof Promise)) {
+  if (typeof constant !== "string" && constant !== null && !("then" in Object(constant))) {
     warnOnce(
       `${method}: the option \`tenant\` has the type ${typeof constant}, so it is ignored and does not keep tenants apart. Pass a function that returns the tenant.`,
     );

@@ -142,7 +142,7 @@ type InferredEnv<E extends Env, Variables extends object> = 0 extends 1 & E
  *   without the setting, a request that signs in to a different `tenant` spares the shared session. Any other POST
  *   without a session still ends it, even a failed sign-in, so give an unrelated app its own `INSTANCE`.
  *
- * With the option `tenant`, only a sign-in ends another tenant's session.
+ * If the outermost `session()` has the option `tenant`, only a sign-in ends another tenant's session.
  *
  * Existing sessions survive turning it on, but **deploy the change to all traffic at once.** During a gradual
  * deployment, a user who signs in on the new version appears signed out on the old one, where their next POST ends the
@@ -237,7 +237,7 @@ export function session<E extends SessionEnv>(
       });
     }
     preventCaching(exchange);
-    exchange.tenant = outer.tenant;
+    if (findTenant) exchange.tenant = outer.tenant;
     if (outer.session === undefined) return;
     // The session of a sign-in stays visible, whichever tenant it has joined.
     if (outer.source === source && exchange.createdCookie !== outer.createdCookie) return;

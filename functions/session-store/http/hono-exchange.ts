@@ -4,6 +4,7 @@ import { getExecutionContext } from "../../http/hono/execution-context.ts";
 import { preserveHeaders, writableHeaders } from "../../http/hono/response-headers.ts";
 import { isAdmitted } from "./domain-cookie.ts";
 import type { Exchange } from "./exchange.ts";
+import { guardedTenants } from "./guarded-tenants.ts";
 import { openSession } from "./request-session.ts";
 import { onSessionEvent } from "./session-events.ts";
 
@@ -85,6 +86,7 @@ export function honoExchange(c: Context): HonoExchange {
     },
     set tenant(value) {
       tenants.set(c, value);
+      guardedTenants.set(c.req.raw.headers, value);
     },
     get createdCookie() {
       return createdCookies.get(c);

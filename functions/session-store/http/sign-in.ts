@@ -16,7 +16,7 @@ import { cookieLifetimeMs, type Session } from "../record.ts";
 import { endSessions } from "../revoke.ts";
 import { visibleTenants } from "../tenants.ts";
 import { explainBadOrigin } from "./csrf.ts";
-import { chooseReplaced, isAdmitted, ofTenants, onlyAdmitted } from "./domain-cookie.ts";
+import { chooseReplaced, ofTenants, onlyAdmitted, type RequestCookies } from "./domain-cookie.ts";
 import { contextFromEnv } from "./env-context.ts";
 import type { Exchange } from "./exchange.ts";
 import { honoExchange } from "./hono-exchange.ts";
@@ -149,26 +149,18 @@ async function startSession(
   if (saveFailure === "too_large" || saveFailure === "too_many_fields")
     return { kind: saveFailure };
   const cookies = presentedCookies(exchange, access);
-  // Without the option `tenant`, both `main` and `app` own the legacy sessions.
-  const own =
-    exchange.tenant === undefined
-      ? ofTenants(cookies, visibleTenants(options.tenant))
-      : onlyAdmitted(cookies, options.tenant);
-  const { ignored } = own;
-  const replaces = await chooseReplaced(access, { ...cookies, ignored });
-  const isForeign = replaces !== null && !own.candidates.some(({ cookie }) => cookie === replaces);
+  const { replaces, isForeign, spared } = await settleCookies(
+    exchange,
+    access,
+    cookies,
+    options.tenant,
+  );
   if (isAdopting && isForeign) warnOnce(FOREIGN_ADOPTION);
   const adopts = isAdopting ? { adopts: isForeign ? null : replaces } : {};
   let created = await createSession(access, { ...options, replaces, ...adopts });
   // Another user is still signed in on this browser. Do not adopt their cart.
   if (created.kind === "other_user")
     created = await createSession(access, { ...options, replaces });
-  const spared = cookies.ignored.filter(
-    (cookie) =>
-      isAdmitted(cookie, exchange.tenant) &&
-      !ignored.includes(cookie) &&
-      cookie.publicId !== replaces?.publicId,
-  );
   if (created.kind !== "created") {
     // Only a sign-in that succeeds spares the sessions of other tenants.
     await endSessions(access, spared);
@@ -188,6 +180,37 @@ async function startSession(
   if (current) current.become(getAccess, cookie, { session });
   else exchange.setSession(new CurrentSession(getAccess, cookie, { session }, spared));
   return created;
+}
+
+/**
+ * Chooses the session that a sign-in to `tenant` replaces, and ends the browser's others, apart from the `spared`
+ * shared sessions of other apps.
+ */
+async function settleCookies(
+  exchange: Exchange,
+  access: SessionAccess,
+  cookies: RequestCookies,
+  tenant: string,
+): Promise<{ replaces: SessionCookie | null; isForeign: boolean; spared: SessionCookie[] }> {
+  const hasOption = exchange.tenant !== undefined;
+  // Without the option `tenant`, both `main` and `app` own the legacy sessions.
+  const own = hasOption
+    ? onlyAdmitted(cookies, tenant)
+    : ofTenants(cookies, visibleTenants(tenant));
+  const foreign = cookies.candidates
+    .map(({ cookie }) => cookie)
+    .filter((cookie) => !own.candidates.some((candidate) => candidate.cookie === cookie));
+  // With it, the route has seen this tenant's session, even if another's is newer.
+  const replaces = await chooseReplaced(
+    access,
+    hasOption && own.candidates.length > 0
+      ? { ...own, ignored: [...own.ignored, ...foreign] }
+      : { ...cookies, ignored: own.ignored },
+  );
+  const spared = onlyAdmitted(cookies, exchange.tenant).ignored.filter(
+    (cookie) => !own.ignored.includes(cookie) && cookie.publicId !== replaces?.publicId,
+  );
+  return { replaces, isForeign: replaces !== null && foreign.includes(replaces), spared };
 }
 
 /**

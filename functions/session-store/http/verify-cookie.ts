@@ -10,10 +10,12 @@ import { explainBadOrigin, isTrustedRequest } from "./csrf.ts";
 import {
   cookieContextFor,
   ofTenants,
+  onlyAdmitted,
   type RequestCookies,
   readCookies,
   tenantOfCookies,
 } from "./domain-cookie.ts";
+import { guardedTenants } from "./guarded-tenants.ts";
 import { reject } from "./problems.ts";
 
 export const SESSION_COOKIE = cookieCredential(({ candidates }) => candidates.length > 0);
@@ -27,7 +29,8 @@ function cookieCredential(isEnough: (cookies: RequestCookies) => boolean): Crede
   return {
     scheme: "sessionCookie",
     admit(request, tenant) {
-      const presented = presentedCookies(request);
+      const guarded = request.requestHeaders && guardedTenants.get(request.requestHeaders);
+      const presented = onlyAdmitted(presentedCookies(request), guarded);
       const rejection = checkOrigin(request);
       if (rejection !== null) return rejection;
       const cookies =

@@ -216,10 +216,13 @@ it("the guide erases one customer, and can be repeated", async () => {
     return new Set(uses);
   };
   for (const customer of [north, south]) expect(await useAll(customer)).toEqual(new Set([1]));
-  const script = `import { createClient } from "edge-kv-patterns/client";
-    import { eraseCustomer } from "./src/erase.ts";
-    const connect = (tenant) => createClient({ url: "${url}", key: "operator", tenant, deadlineMs: 50000 });
-    for (const id of ["${north.id}", "${north.id}"]) await eraseCustomer(connect, id);`;
+  const script = `import { eraseCustomer } from "./src/erase.ts";
+    const service = { url: "${url}", key: "operator", deadlineMs: 50000 };
+    for (const id of ["${north.id}", "${north.id}"]) await eraseCustomer(service, id);`;
+  const withoutTenant = `fetch: (url, init) => fetch(url, { ...init, headers: { Authorization: "Bearer operator" } }), key:`;
+  await expect(
+    run("--input-type=module", "--eval", script.replace("key:", withoutTenant)),
+  ).rejects.toThrow("acts in main");
   await run("--input-type=module", "--eval", script);
   expect((await north.kv.request("GET /rate-limiting/policies")).data?.policies).toEqual([]);
   expect((await north.kv.stores()).stores).toEqual([]);

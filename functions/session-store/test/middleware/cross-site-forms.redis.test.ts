@@ -42,7 +42,7 @@ async function bundleShop(): Promise<string> {
         return c.html(\`<form method="post" action="https://127.0.0.1:\${port}\${action}"><button name="token" value="\${token}">Continue</button></form>\`);
       })
       .get("/finish-twice", async (c) => {
-        const finish = async () => (await signIn.request("/sso/finish", { headers: c.req.header() }, c.env, c.executionCtx)).status;
+        const finish = async () => (await signIn.request(new URL("/sso/finish", c.req.url), { headers: c.req.header() }, c.env, c.executionCtx)).status;
         return c.json((await Promise.all([finish(), finish()])).sort());
       })
       .route("/", signIn)

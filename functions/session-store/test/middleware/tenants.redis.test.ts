@@ -2,7 +2,15 @@ import { type Context, Hono } from "hono";
 import { beforeEach, describe, expect, inject, it } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { isolateWide } from "../../../../shared/kernel/isolate-wide.ts";
-import { session, signInOrThrow, type Visitor, withSession, withVisitor } from "../../index.ts";
+import { withLongDeadline } from "../../../http/test/long-deadline.ts";
+import {
+  session,
+  sessionStore,
+  signInOrThrow,
+  type Visitor,
+  withSession,
+  withVisitor,
+} from "../../index.ts";
 import { ORIGIN, ownApp } from "../own-app.ts";
 
 type Handler = (visitor: Visitor) => Response | Promise<Response>;
@@ -196,6 +204,31 @@ describe("another tenant's shared cookie", () => {
     await post(inSouth(signOut), `${south}; ${shared(north)}`);
     expect([await isOpen(north), await isOpen(south)]).toEqual([true, false]);
   });
+
+  it("does not keep a sign-in from adopting the tenant's own session", async () => {
+    const { annOf, post, isOpen } = fixture();
+    const [south, north] = [await annOf("south"), await annOf("north")];
+    const app = new Hono().use(session(SOUTH)).all(route(signingIn({ adopt: true })));
+    const { text } = await post(app, `${shared(north)}; ${south}`, {
+      SESSION_COOKIE_DOMAIN: "shop.test",
+    });
+    expect([text, await isOpen(north)]).toEqual(["south secret", false]);
+  });
+
+  it.for(["", "shop.test"])(
+    "does not reach guarded routes with the domain '%s'",
+    async (domain) => {
+      const { annOf, env, isOpen } = fixture();
+      const [south, north] = [await annOf("south"), await annOf("north")];
+      const app = new Hono()
+        .use(session(SOUTH))
+        .route("/mounted", sessionStore({ caller: () => null }));
+      const headers = withLongDeadline({ Cookie: `${south}; ${shared(north)}`, Origin: ORIGIN });
+      Object.assign(env, { SESSION_COOKIE_DOMAIN: domain });
+      await app.request(`${ORIGIN}/mounted/session`, { method: "DELETE", headers }, env);
+      expect([await isOpen(north), await isOpen(south)]).toEqual([true, false]);
+    },
+  );
 
   it("is neither preferred, ended nor overwritten with SESSION_COOKIE_DOMAIN", async () => {
     const { annOf, post } = fixture();
