@@ -20,6 +20,12 @@ export interface Manifest {
   readonly databases: { readonly redis: boolean; readonly postgres: boolean };
 }
 
+/**
+ * Marks a console's request. An operator may open a pattern that the deployment does not use, so a setting that only this
+ * request misses raises no alert.
+ */
+export const CONSOLE_HEADER = "Kv-Console";
+
 /** The path under which the `console` command's server proxies the page's API calls. */
 export const CONSOLE_API_PATH = "/api";
 

@@ -6,8 +6,10 @@
  * The checks run in a fixed order: credentials, scope, path, query, headers, body. A caller without a key therefore
  * learns nothing about what would be valid.
  */
+
 import * as z from "zod";
 import { hasScope, isPatternScope } from "../../shared/config/scopes-and-tenants.ts";
+import { CONSOLE_HEADER } from "../../shared/tooling.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { Call, Endpoint, EndpointSpec, IncomingCall } from "./endpoint.ts";
 import { rejectScriptLoad } from "./key-value/content-security.ts";
@@ -95,11 +97,13 @@ export async function perform(
   } catch (error) {
     const problem = endpoint.explain?.(error, spec) ?? toProblem(error, call.deps);
     const result = toResult(call, problem, error);
-    // Anonymous callers can reach the routes of a pattern that the deployment does not use. That must not trigger the
-    // alert.
+    // Anonymous callers and the console can reach the routes of a pattern that the deployment does not use. That must
+    // not trigger the alert.
     const isAnonymous = call.principal === ANONYMOUS && call.credential === null;
     const isUnusedPattern =
-      isAnonymous && error instanceof NotConfigured && call.deps.keyring !== null;
+      error instanceof NotConfigured &&
+      call.deps.keyring !== null &&
+      (isAnonymous || incoming.header(CONSOLE_HEADER) !== undefined);
     return isUnusedPattern ? { ...result, alertOutcome: null } : result;
   } finally {
     memory?.release();

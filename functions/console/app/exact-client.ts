@@ -1,7 +1,9 @@
 /** @module A client that keeps large JSON numbers exact, because users edit what they see and send it back. */
+
 import { type Client, createClient, type Route } from "../../../shared/client/index.ts";
 import type { Input } from "../../../shared/client/request.ts";
 import { exactData, withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
+import { CONSOLE_HEADER } from "../../../shared/tooling.ts";
 
 export type AnyCall = (route: Route, input?: Input) => ReturnType<Client["request"]>;
 
@@ -23,7 +25,12 @@ export function createExactClient({
     ...options,
     fetch: async (url, init) =>
       withCachedBody(
-        await fetch(url, { ...init, credentials, keepalive: closed?.aborted ?? false }),
+        await fetch(url, {
+          ...init,
+          headers: { ...init.headers, [CONSOLE_HEADER]: "1" },
+          credentials,
+          keepalive: closed?.aborted ?? false,
+        }),
       ),
   });
   const request = async (route: Route, input?: Input) => {

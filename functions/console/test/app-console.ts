@@ -52,7 +52,7 @@ export function useAppConsole(options: AppOptions) {
   );
   const browser = useStarted(launchBrowser, (started) => started.close());
   return {
-    get: (path: string) => fetch(app.url + path),
+    get: (path: string) => fetch(app.url + path, { headers: { Authorization: "Bearer operator" } }),
     client: (tenant = "main") =>
       createClient({ url: `${app.url}/_kv`, key: "operator", tenant, deadlineMs: WAIT_MS }),
     /** Starts a console for the current test, and opens its link. */

@@ -103,7 +103,7 @@ export async function showView(page: Page, { place, text }: LongView): Promise<v
 }
 
 /** True once nothing is left to open or to load. */
-const UNFOLD = `{
+export const UNFOLD = `{
   const folds = [...document.querySelectorAll(".fold")];
   for (const fold of folds) fold.open = true;
   folds.every((fold) => fold.children.length > 1) && !document.body.innerText.includes("Loading …");

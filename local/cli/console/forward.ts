@@ -1,6 +1,8 @@
 /** @module Sends the console's requests to the Worker. The page's API calls get the API key in place of their token. */
+
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
+import { CONSOLE_HEADER } from "../../../shared/tooling.ts";
 import {
   describeRefusal,
   fetchPastErrorPages,
@@ -28,7 +30,8 @@ export const TENANTS_PATH = "/tenants";
 const GET_TIMEOUT_MS = 15_000;
 
 /** Cookies are not forwarded in either direction, because browsers share them between all ports of localhost. */
-const REQUEST_HEADERS = /^(?:content-type|idempotency-key|if-match|if-none-match|kv-(?!tenant).*)$/;
+const REQUEST_HEADERS =
+  /^(?:content-type|idempotency-key|if-match|if-none-match|kv-(?!tenant|console).*)$/;
 const RESPONSE_HEADERS = /^(?:age|content-type|etag|idempotency-replayed|retry-after|kv-.*)$/;
 
 export async function forward(
@@ -55,6 +58,7 @@ export async function forward(
       headers: {
         ...Object.fromEntries(headers),
         ...(tenant !== undefined && { "Kv-Tenant": tenant }),
+        [CONSOLE_HEADER]: "1",
         Authorization: `Bearer ${target.key}`,
       },
       body: body.length === 0 ? null : body,

@@ -1,0 +1,68 @@
+/** @module Opens every section of the console on healthy apps that lack a database, a secret or a Durable Object. */
+import { describe, expect, it, vi } from "vitest";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { PATTERNS } from "../../../shared/patterns.ts";
+import { useAppConsole } from "./app-console.ts";
+import { WAIT_MS } from "./in-browser.ts";
+import { UNFOLD } from "./long-data.ts";
+
+const exportOf = (id: string) => id.replace(/-(.)/, (_, letter: string) => letter.toUpperCase());
+const APP = `
+  import { Hono } from "hono";
+  import { patternsOf } from "../../library/patterns-of.ts";
+  import { monitoring } from "../../monitoring/index.ts";
+  import { tooling } from "../../tooling/index.ts";
+  ${PATTERNS.map(({ id }) => `import { ${exportOf(id)} } from "../../${id}/index.ts";`).join("\n")}
+
+  export * from "../../../durable-objects/index.ts";
+  export default new Hono()
+    .route("/_kv", tooling({ patterns: [${PATTERNS.map(({ id }) => exportOf(id))}] }))
+    .route("/", monitoring())
+    .get("/item", async (c) => c.json(await patternsOf(cacheAside)(c.env).items.get("one")));
+`;
+
+const stores = useTestStores("redis");
+
+describe.for([
+  { has: "only Redis", objects: {} },
+  {
+    has: "only Durable Objects",
+    objects: {
+      SSTABLE_STORE: "SstableStore",
+      LIMIT_COUNTER: "LimitCounter",
+      LOCK_SERVER: "LockServer",
+      STREAM_MONITOR: "StreamMonitor",
+      RING_COORDINATOR: "RingCoordinator",
+      QUORUM_KEEPER: "QuorumKeeper",
+      SHARD_DIRECTORY: "ShardDirectory",
+    },
+  },
+])("an app with $has", ({ has, objects }) => {
+  const { get, open } = useAppConsole({
+    source: APP,
+    redis: has === "only Redis" ? stores.redis : undefined,
+    objects: { ...objects, METRICS_HUB: "MetricsHub" },
+  });
+
+  it("gets an alert from its own failed call, but from no page of the console", {
+    tags: "browser",
+  }, async () => {
+    const page = await open("operator");
+    for (const { id } of PATTERNS) {
+      const entry = id === "cache-aside" ? "cached/one" : "one";
+      await page.evaluate(`location.hash = "#/${id}/data/${entry}"`);
+      await page.locator(`.tabs [aria-current][href^="#/${id}"]`).waitFor();
+      await page.locator(".opened").first().waitFor();
+      await vi.waitUntil(() => page.evaluate(UNFOLD), WAIT_MS);
+    }
+    // Unlike the health check, the metrics are never cached.
+    const readAlerts = async () =>
+      (await (await get("/metrics")).text()).match(/^edge_kv_alarm\b.*/gm);
+    expect(await readAlerts()).toEqual(["edge_kv_alarm 0"]);
+
+    await get("/item");
+    await expect
+      .poll(readAlerts)
+      .toEqual(['edge_kv_alarm{cause="not_configured",pattern="cache-aside"} 1']);
+  });
+});
