@@ -46,7 +46,11 @@ function Viewer({ token }: { readonly token: string }) {
         <RefreshButton />
       </header>
       <main>
-        <Loaded key={token} load={() => getJson<ConsoleTarget>(CONSOLE_TARGET_PATH, { token })}>
+        <Loaded
+          key={token}
+          skipsFollowUps
+          load={() => getJson<ConsoleTarget>(CONSOLE_TARGET_PATH, { token })}
+        >
           {(target) => <RequestedTenant token={token} target={target} />}
         </Loaded>
       </main>

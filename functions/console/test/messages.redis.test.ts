@@ -181,6 +181,19 @@ describe("a queue in the console", { tags: "browser" }, () => {
     await page.unrouteAll({ behavior: "wait" });
   });
 
+  it("switches tenants on the full service, which has no manifest", async () => {
+    const { url, key } = started.stack;
+    await createClient({ url, key, tenant: "shop", deadlineMs: WAIT_MS }).topic("returns").send(1);
+    const [{ link, close }, page] = await Promise.all([startConsole({ url, key }), newPage()]);
+    onTestFinished(() => page.close().then(close));
+    page.setDefaultTimeout(WAIT_MS);
+    await page.goto(link);
+    await page.getByText("Switch tenant").click();
+    await page.getByRole("link", { name: "shop" }).click();
+    await page.getByRole("link", { name: "returns" }).waitFor();
+    expect(await page.locator("h1 + p").innerText()).toBe("Tenant shop");
+  });
+
   it("pages through delayed messages, soonest first", { timeout: 300_000 }, async () => {
     const pages = Array.from({ length: DELAYED_PAGES }, (_, page) =>
       Array.from({ length: 100 }, (_, row) => ({ remind: 100 * page + row })),

@@ -1,27 +1,24 @@
 /** @module The topics and their groups: lag, messages, consumers and dead letters. */
 
-import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Browser, type ListEntry, type Query } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
-import { Loaded, Paged, refresh } from "../../view/data/data-loader.tsx";
+import { Loaded } from "../../view/data/data-loader.tsx";
 import { parseJsonInput } from "../../view/data/format-value.ts";
 import { Facts, Fold, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
+import { useScope } from "../../view/data/viewed-target.ts";
 import { formatDuration } from "../../view/format.ts";
+import { DeadLetters } from "./dead-letters.tsx";
+import { KeySearch } from "./key-search.tsx";
+import { CancelSend, PauseOrResume } from "./message-commands.tsx";
 import {
   DelayedMessages,
-  formatPayloadPreview,
-  GROUP,
-  type GroupProps,
   InFlightMessages,
-  MESSAGE_COLUMNS,
-  TOPIC,
-  type TopicProps,
+  RetainedMessages,
   WaitingMessages,
 } from "./messages.tsx";
-import { type Progress, redriveAll } from "./redrive-all.ts";
+import { GROUP, type Group, TOPIC, type TopicProps } from "./queue-api.ts";
 
 const MINUTE_MS = 60_000;
 
@@ -31,15 +28,13 @@ const MESSAGE_FIELDS = {
   minutes: { label: "Delay in minutes", value: "0", kind: "number" },
 } as const;
 
-type Group = NonNullable<AnswerOf<`GET ${typeof TOPIC}/stats`>["data"]>["groups"][number];
-
 export function Data({ kv }: DataProps) {
   /** A topic whose statistics fail is still listed, and shows the error when it is opened. */
   const loadEntry = async ({ topic }: { readonly topic: string }) => {
     const { data } = await kv.request(`GET ${TOPIC}/stats`, { path: { topic } });
     const groups = data?.groups ?? [];
-    const note = describeFailures(groups);
-    const opens = groups.find(({ failing = 0 }) => failing > 0)?.group;
+    const note = describeProblems(groups);
+    const opens = (groups.find(({ failing = 0 }) => failing > 0) ?? groups.find(isPaused))?.group;
     return { name: topic, note, isBad: note !== "", opens };
   };
   const load = async (query: Query) => {
@@ -66,6 +61,7 @@ export function Data({ kv }: DataProps) {
 
 function Topic({ kv, topic }: TopicProps) {
   const path = { topic };
+  const canList = useScope("write");
   const stats = () => kv.request(`GET ${TOPIC}/stats`, { path });
   const send = (text: (name: keyof typeof MESSAGE_FIELDS) => string) => {
     const [key, delayMs] = [text("key").trim(), Math.round(Number(text("minutes")) * MINUTE_MS)];
@@ -101,33 +97,41 @@ function Topic({ kv, topic }: TopicProps) {
               label={`Delete ${topic}`}
               scope="admin"
               isHarmful
-              description={`The topic ${topic} will be deleted with its ${formatCount(length, "message")} and ${formatCount(groups.length, "group")}. This cannot be undone.`}
+              description={`The topic ${topic} will be deleted with its ${formatCount(length + delayed, "message")} and ${formatCount(groups.length, "group")}. This cannot be undone.`}
               run={() => kv.request(`DELETE ${TOPIC}`, { path })}
               closes
             />
+            <CancelSend kv={kv} topic={topic} />
           </div>
-          {delayed > 0 && (
-            <Fold title="Delayed messages">
-              <DelayedMessages kv={kv} topic={topic} />
-            </Fold>
-          )}
-          <Browser
-            title="Groups"
-            hasEscapedNames
-            about="Each group receives every message. Choose one to see its messages, dead letters and consumers."
-            load={stats}
-            isStacked
-            entries={(page) => page.groups.map(toGroupEntry)}
-          >
-            {(name) => {
-              const group = groups.find((one) => one.group === name);
-              return group ? (
-                <StoredGroup kv={kv} topic={topic} {...group} />
-              ) : (
-                <p>There is no such group.</p>
-              );
-            }}
-          </Browser>
+          <KeySearch kv={kv} topic={topic} groups={groups}>
+            {canList && delayed > 0 && (
+              <Fold title="Delayed messages">
+                <DelayedMessages kv={kv} topic={topic} />
+              </Fold>
+            )}
+            <Browser
+              title="Groups"
+              hasEscapedNames
+              about="Each group receives every message. Choose one to see its messages, dead letters and consumers."
+              load={stats}
+              isStacked
+              entries={(page) => page.groups.map(toGroupEntry)}
+            >
+              {(name) => {
+                const group = groups.find((one) => one.group === name);
+                return group ? (
+                  <StoredGroup kv={kv} topic={topic} {...group} />
+                ) : (
+                  <p>There is no such group.</p>
+                );
+              }}
+            </Browser>
+            {canList && length > 0 && (
+              <Fold title="Retained messages">
+                <RetainedMessages kv={kv} topic={topic} />
+              </Fold>
+            )}
+          </KeySearch>
         </>
       )}
     </Loaded>
@@ -136,16 +140,20 @@ function Topic({ kv, topic }: TopicProps) {
 
 function toGroupEntry(stats: Group): ListEntry {
   const { group, lag, pending } = stats;
-  const failures = describeFailures([stats]);
+  const problems = describeProblems([stats]);
   const progress = pending > 0 ? `${lag} behind, ${pending} in flight` : `${lag} behind`;
-  return { name: group, note: failures || progress, isBad: failures !== "" };
+  return { name: group, note: problems || progress, isBad: problems !== "" };
 }
 
-/** Returns "2 failing, 1 dead letter", or an empty string if the groups have neither. */
-function describeFailures(groups: readonly Group[]): string {
+const isPaused = ({ pausedAt }: Pick<Group, "pausedAt">) => pausedAt !== undefined;
+
+/** Returns "paused, 2 failing, 1 dead letter", or an empty string if nothing needs attention. */
+function describeProblems(groups: readonly Group[]): string {
+  const paused = groups.filter(isPaused).length;
   const failing = groups.reduce((sum, group) => sum + (group.failing ?? 0), 0);
   const dead = groups.reduce((sum, group) => sum + group.dead, 0);
   const parts = [
+    paused > 0 && (groups.length === 1 ? "paused" : `${formatCount(paused, "group")} paused`),
     failing > 0 && `${failing.toLocaleString("en")} failing`,
     dead > 0 && formatCount(dead, "dead letter"),
   ];
@@ -153,7 +161,8 @@ function describeFailures(groups: readonly Group[]): string {
 }
 
 function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Group) {
-  const { lag, lagIsExact, pending, oldestPendingMs, dead } = stats;
+  const { lag, lagIsExact, pending, oldestPendingMs, dead, pausedAt } = stats;
+  const canList = useScope("write");
   const inFlightHeading = useRef<HTMLHeadingElement>(null);
   const skipDeadLetters = () => {
     inFlightHeading.current?.scrollIntoView();
@@ -163,6 +172,7 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
     <>
       <Facts
         of={{
+          Paused: pausedAt !== undefined && <b class="bad">since {formatTime(pausedAt)}</b>,
           Lag: lagIsExact ? lag : `${lag} or more`,
           "In flight":
             oldestPendingMs === null
@@ -170,25 +180,26 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
               : `${pending}, the oldest for ${formatDuration(oldestPendingMs)}`,
         }}
       />
-      {dead > 1 && pending > 0 && (
-        <div class="actions">
+      <div class="actions">
+        <PauseOrResume kv={kv} topic={topic} group={group} isPaused={isPaused(stats)} />
+        {canList && dead > 1 && pending > 0 && (
           <button type="button" class="action" onClick={skipDeadLetters}>
             Skip to the messages in flight
           </button>
-        </div>
-      )}
+        )}
+      </div>
       {/* These need a decision, so they come before a backlog, which fills many screens of a phone. */}
       <h4>Dead letters</h4>
       <DeadLetters kv={kv} topic={topic} group={group} />
-      {pending > 0 && (
+      {canList && pending > 0 && (
         <>
           <h4 ref={inFlightHeading} tabIndex={-1}>
             Running and retrying
           </h4>
-          <InFlightMessages kv={kv} topic={topic} group={group} />
+          <InFlightMessages kv={kv} topic={topic} group={group} isPaused={isPaused(stats)} />
         </>
       )}
-      {(lag > 0 || !lagIsExact) && (
+      {canList && (lag > 0 || !lagIsExact) && (
         <Fold title="Waiting messages">
           <WaitingMessages kv={kv} topic={topic} group={group} />
         </Fold>
@@ -222,100 +233,6 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
           A consumer that has not been seen for a while may just be asleep: one that runs in your
           Worker wakes up when a message arrives or a retry is due.
         </p>
-      )}
-    </>
-  );
-}
-
-function DeadLetters({ kv, ...path }: GroupProps) {
-  const redrive = (id: string) =>
-    kv.request(`POST ${GROUP}/dead-letters/redrive`, { path, body: { ids: [id] } });
-  const discard = (body: { readonly ids: readonly string[] } | { readonly all: true }) =>
-    kv.request(`POST ${GROUP}/dead-letters/discard`, { path, body });
-  return (
-    <Paged
-      load={(from) =>
-        kv.request(`GET ${GROUP}/dead-letters`, { path, query: { ...from, limit: 20 } })
-      }
-      rows={(page) => page.deadLetters}
-    >
-      {({ rows }, more) => (
-        <>
-          {rows.length > 1 && (
-            <div class="actions">
-              <RedriveAll kv={kv} {...path} />
-              <Command
-                label="Discard all"
-                isHarmful
-                description={`All dead letters of ${path.group} will be permanently deleted, including those on other pages.`}
-                run={() => discard({ all: true })}
-                done={({ discarded }) => `Discarded ${formatCount(discarded, "dead letter")}.`}
-              />
-            </div>
-          )}
-          <Table
-            title={`Dead letters of ${path.group}`}
-            rows={rows}
-            keyOf={({ id }) => id}
-            empty="No dead letters."
-            columns={{
-              ...MESSAGE_COLUMNS,
-              "Last error": ({ lastError, diedAt, deliveries, consumer, permanent }) => (
-                <>
-                  {lastError === undefined ? "None reported" : <code>{lastError}</code>}
-                  <small>
-                    {`Failed ${permanent ? "permanently " : ""}on ${formatTime(diedAt)}, after ${formatCount(deliveries, "attempt")}, the last by ${consumer}`}
-                  </small>
-                </>
-              ),
-            }}
-            actions={({ id, payload }) => (
-              <>
-                <Command
-                  label="Redrive"
-                  run={() => redrive(id)}
-                  done={({ redriven }) =>
-                    redriven > 0
-                      ? "The message will be redelivered."
-                      : "Someone else has already redriven or discarded it."
-                  }
-                />
-                <Command
-                  label="Discard"
-                  isHarmful
-                  description={`This message will be permanently deleted: ${formatPayloadPreview(payload)}`}
-                  run={() => discard({ ids: [id] })}
-                />
-              </>
-            )}
-          />
-          {more && <div class="actions">{more}</div>}
-        </>
-      )}
-    </Paged>
-  );
-}
-
-function RedriveAll({ kv, ...path }: GroupProps) {
-  const progress = useSignal<Progress | null>(null);
-  const run = async () => {
-    try {
-      return { data: await redriveAll(kv, { path, onProgress: (now) => (progress.value = now) }) };
-    } finally {
-      progress.value = null;
-      // Also after a failure, because some may have been redriven.
-      refresh();
-    }
-  };
-  const { step, done = 0, total = 0 } = progress.value ?? {};
-  return (
-    <>
-      <Command label="Redrive all" run={run} done={(message) => message} />
-      {step !== undefined && (
-        <span role="status">
-          <progress value={done} max={total || 1} aria-label={step} /> {step}:{" "}
-          {done.toLocaleString("en")} of {total.toLocaleString("en")}. Keep this tab open.
-        </span>
       )}
     </>
   );

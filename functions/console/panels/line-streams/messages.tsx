@@ -1,49 +1,72 @@
-/** @module The read-only lists of delayed, waiting, and running and retrying messages. */
-import { useSignal } from "@preact/signals";
-import type { AnswerOf } from "../../../../shared/client/index.ts";
-import type { DataProps } from "../../app/panels.ts";
-import type { LoadResult } from "../../view/data/data-loader.tsx";
-import { formatTime, Table, type TableProps } from "../../view/data/layout-parts.tsx";
+/** @module The lists of delayed, waiting, running and retrying, and retained messages: whole, or those of one key. */
+import { formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { Pager } from "../../view/data/pager.tsx";
 import { formatDuration } from "../../view/format.ts";
+import { FoundMessages, type MessageListProps } from "./found-messages.tsx";
+import { MESSAGE_COLUMNS } from "./message-columns.tsx";
+import { DeliverNow, type PausableProps, RetryNow } from "./message-commands.tsx";
+import {
+  GROUP,
+  type GroupProps,
+  type InFlight,
+  type Message,
+  orUpgradeAdvice,
+  TOPIC,
+  type TopicProps,
+} from "./queue-api.ts";
 
-export const TOPIC = "/line-streams/topics/{topic}";
-export const GROUP = `${TOPIC}/groups/{group}`;
-const PREVIEW_LENGTH_MAX = 400;
 /** Fewer than in the other lists, because this one is always open and has the consumers below it. */
 const IN_FLIGHT_PAGE_SIZE = 20;
 
-export type TopicProps = Pick<DataProps, "kv"> & { readonly topic: string };
-export type GroupProps = TopicProps & { readonly group: string };
-type InFlight = NonNullable<AnswerOf<`GET ${typeof GROUP}/in-flight`>["data"]>["messages"][number];
-type Message = Pick<InFlight, "id" | "key" | "payload">;
+export const LISTING_SCOPES_ADVICE =
+  'To see messages other than dead letters, use an API key with both the "read" and "write" scopes.';
 
-/** The first columns of every table of messages. */
-export const MESSAGE_COLUMNS: TableProps<Message>["columns"] = {
-  ID: ({ id }) => <code class="id">{id}</code>,
-  Message: ({ payload, key }) => (
-    <>
-      <Payload of={payload} />
-      {key && <small>Key: {key}</small>}
-    </>
-  ),
-};
+interface SearchProps {
+  /** Shows only the messages with this key. */
+  readonly searchedKey?: string | undefined;
+}
 
-export function DelayedMessages({ kv, ...path }: TopicProps) {
+export function DelayedMessages({ kv, searchedKey, ...path }: TopicProps & SearchProps) {
   return (
     <Messages
       title="Delayed messages"
+      searchedKey={searchedKey}
       load={(query) => kv.request(`GET ${TOPIC}/delayed`, { path, query })}
       empty="No delayed messages."
       columns={{ Due: ({ deliverAt }) => <Time atMs={deliverAt} /> }}
+      actions={(message) => <DeliverNow kv={kv} {...path} message={message} />}
+      skipsFollowUps
     />
   );
 }
 
-export function WaitingMessages({ kv, ...path }: GroupProps) {
+export function RetainedMessages({ kv, searchedKey, ...path }: TopicProps & SearchProps) {
+  return (
+    <>
+      <Messages
+        title="Retained messages"
+        searchedKey={searchedKey}
+        load={(query) => kv.request(`GET ${TOPIC}/messages`, { path, query })}
+        empty="No retained messages."
+        columns={{
+          Partition: ({ partition }) => partition,
+          Added: ({ producedAt }) => <Time atMs={producedAt} />,
+        }}
+        skipsFollowUps
+      />
+      <p class="soft">
+        A message is retained until the topic trims it, whether a group has acknowledged, discarded,
+        skipped or not yet received it. Canceled messages are not listed.
+      </p>
+    </>
+  );
+}
+
+export function WaitingMessages({ kv, searchedKey, ...path }: GroupProps & SearchProps) {
   return (
     <Messages
       title="Waiting messages"
+      searchedKey={searchedKey}
       load={(query) => kv.request(`GET ${GROUP}/waiting`, { path, query })}
       empty="No waiting messages. A delayed message that is due stays in the topic's list until a consumer polls."
       columns={{
@@ -54,12 +77,18 @@ export function WaitingMessages({ kv, ...path }: GroupProps) {
   );
 }
 
-export function InFlightMessages({ kv, ...path }: GroupProps) {
-  const limit = IN_FLIGHT_PAGE_SIZE;
+export function InFlightMessages({
+  kv,
+  searchedKey,
+  isPaused,
+  ...path
+}: PausableProps & SearchProps) {
+  const size = searchedKey === undefined && { limit: IN_FLIGHT_PAGE_SIZE };
   return (
     <Messages
       title="Running and retrying messages"
-      load={(from) => kv.request(`GET ${GROUP}/in-flight`, { path, query: { ...from, limit } })}
+      searchedKey={searchedKey}
+      load={(from) => kv.request(`GET ${GROUP}/in-flight`, { path, query: { ...from, ...size } })}
       empty="No running or retrying messages."
       columns={{
         "Last error": ({ lastError, deliveries }) => (
@@ -68,13 +97,14 @@ export function InFlightMessages({ kv, ...path }: GroupProps) {
             <small>Deliveries: {deliveries}</small>
           </>
         ),
-        "Next attempt": describeNextAttempt,
+        "Next attempt": (message) => describeNextAttempt(message, isPaused),
       }}
+      actions={(message) => <RetryNow kv={kv} {...path} message={message} isPaused={isPaused} />}
     />
   );
 }
 
-function describeNextAttempt({ state, consumer, nextAttemptAt }: InFlight) {
+function describeNextAttempt({ state, consumer, nextAttemptAt }: InFlight, isPaused: boolean) {
   if (state === "waiting") return "Waiting for its turn";
   if (state === "running") {
     return (
@@ -86,32 +116,42 @@ function describeNextAttempt({ state, consumer, nextAttemptAt }: InFlight) {
   return nextAttemptAt === null ? (
     "None: it will become a dead letter"
   ) : (
-    <Time atMs={nextAttemptAt} />
+    <>
+      <Time atMs={nextAttemptAt} />
+      {isPaused && <small class="bad">The group is paused</small>}
+    </>
   );
 }
 
-interface MessagesProps<Row> extends Pick<TableProps<Row>, "title" | "columns"> {
+interface MessagesProps<Row> extends MessageListProps<Row>, SearchProps {
   readonly empty: string;
-  readonly load: (from: {
-    readonly cursor?: string;
-  }) => Promise<LoadResult<{ readonly messages: readonly Row[]; readonly cursor: string | null }>>;
 }
 
-function Messages<Row extends Message>({ title, load, empty, columns }: MessagesProps<Row>) {
-  const loadOrExplain: typeof load = async (from) => {
-    const { data, error } = await load(from);
-    const detail = 'To see these messages, use an API key with both the "read" and "write" scopes.';
+function Messages<Row extends Message>({ load, empty, searchedKey, ...list }: MessagesProps<Row>) {
+  const columns = { ...MESSAGE_COLUMNS, ...list.columns };
+  const loadOrExplain: typeof load = async (query) => {
+    const { data, error } = await orUpgradeAdvice(load(query));
+    const detail = LISTING_SCOPES_ADVICE;
     return { data, error: error?.code === "missing_scope" ? { ...error, detail } : error };
   };
+  if (searchedKey !== undefined)
+    return (
+      <FoundMessages<Row>
+        {...list}
+        columns={columns}
+        load={loadOrExplain}
+        searchedKey={searchedKey}
+      />
+    );
   return (
-    <Pager title={title} load={loadOrExplain}>
+    <Pager title={list.title} load={loadOrExplain}>
       {({ messages, cursor }, isFirst) => (
         <Table<Row>
-          title={title}
+          {...list}
           rows={messages}
           keyOf={({ id }) => id}
           empty={isFirst && cursor === null ? empty : "No messages on this page."}
-          columns={{ ...MESSAGE_COLUMNS, ...columns }}
+          columns={columns}
         />
       )}
     </Pager>
@@ -127,30 +167,4 @@ function Time({ atMs }: { readonly atMs: number }) {
       <small>{aheadMs > 0 ? `in ${duration}` : `${duration} ago`}</small>
     </>
   );
-}
-
-function Payload({ of }: { readonly of: unknown }) {
-  const isExpanded = useSignal(false);
-  const text = JSON.stringify(of);
-  return (
-    <>
-      <code>{isExpanded.value ? text : formatPayloadPreview(of)}</code>
-      {text.length > PREVIEW_LENGTH_MAX && (
-        <div>
-          <button
-            type="button"
-            class="action"
-            onClick={() => (isExpanded.value = !isExpanded.value)}
-          >
-            {isExpanded.value ? "Show less" : "Show all"}
-          </button>
-        </div>
-      )}
-    </>
-  );
-}
-
-export function formatPayloadPreview(payload: unknown): string {
-  const text = JSON.stringify(payload);
-  return text.length > PREVIEW_LENGTH_MAX ? `${text.slice(0, PREVIEW_LENGTH_MAX)} …` : text;
 }

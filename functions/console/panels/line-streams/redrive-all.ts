@@ -5,9 +5,8 @@
  */
 import type { Client } from "../../../../shared/client/index.ts";
 import { unwrap } from "../../view/unwrap.ts";
+import { LETTERS, TOPIC } from "./queue-api.ts";
 
-const TOPIC = "/line-streams/topics/{topic}";
-const LETTERS = `${TOPIC}/groups/{group}/dead-letters`;
 /** The most dead letters that a request can list or name. */
 const BATCH_SIZE = 100;
 

@@ -18,6 +18,10 @@ export interface LoadResult<Data> {
 const NOT_FOUND_STATUSES: ReadonlySet<number> = new Set([404, 422]);
 
 const refreshCount = signal(0);
+const followUpCount = signal(0);
+
+const FOLLOW_UP_DELAYS_MS = [1_000, 4_000];
+let followUpTimers: readonly ReturnType<typeof setTimeout>[] = [];
 
 /** The number of components that are waiting for data. Polls do not count. */
 export const pendingLoads = signal(0);
@@ -33,6 +37,14 @@ export function refresh(): void {
   refreshCount.value += 1;
 }
 
+/** Reloads the data over the next seconds, after a change that has effects in the background. */
+export function scheduleFollowUps(): void {
+  for (const timer of followUpTimers) clearTimeout(timer);
+  followUpTimers = FOLLOW_UP_DELAYS_MS.map((delayMs) =>
+    setTimeout(() => (followUpCount.value += 1), delayMs),
+  );
+}
+
 export interface LoadedProps<Data> {
   readonly load: () => Promise<LoadResult<Data>>;
   /** Returns the delay until the next poll, or undefined to stop. Polling pauses while the page is hidden. */
@@ -41,6 +53,8 @@ export interface LoadedProps<Data> {
   readonly reloadsOn?: unknown;
   /** Shows nothing until the data arrives. For data that is usually empty. */
   readonly isQuiet?: boolean;
+  /** Exempts an expensive load from `scheduleFollowUps`. */
+  readonly skipsFollowUps?: boolean | undefined;
   readonly children: (data: Data) => ComponentChildren;
 }
 
@@ -49,6 +63,7 @@ export function Loaded<Data>({
   pollDelayMs,
   reloadsOn,
   isQuiet,
+  skipsFollowUps,
   children,
 }: LoadedProps<Data>) {
   const lastResult = useSignal<LoadResult<Data>>({});
@@ -72,7 +87,7 @@ export function Loaded<Data>({
       isActive = false;
       clearTimeout(timer);
     };
-  }, [refreshCount.value, reloadsOn]);
+  }, [refreshCount.value, skipsFollowUps || followUpCount.value, reloadsOn]);
   const outerError = useContext(OuterError);
   const { data, error } = lastResult.value;
   const isRepeated = data !== undefined && error?.code === outerError;
@@ -101,7 +116,7 @@ export interface Pages<Row> {
   readonly cursor: string | null;
 }
 
-export interface PagedProps<Page, Row> {
+export interface PagedProps<Page, Row> extends Pick<LoadedProps<Page>, "skipsFollowUps"> {
   /** @param from has no cursor for the first page */
   readonly load: (from: { readonly cursor?: string }) => Promise<LoadResult<Page>>;
   readonly rows: (page: Page) => readonly Row[];
@@ -109,6 +124,11 @@ export interface PagedProps<Page, Row> {
   readonly isFound?: (row: Row) => boolean;
   /** Reads the wanted row directly. If it exists, only one page is loaded until the user asks for more. */
   readonly lookUp?: (() => Promise<LoadResult<Row>>) | undefined;
+  /** The most pages to load before the user has to ask for more. */
+  readonly requestsMax?: number;
+  readonly moreLabel?: string;
+  /** Whether a refresh also rereads the pages that the user has asked for, so that their rows stay in view. */
+  readonly keepsPages?: boolean;
   /** @param more the "Load more" button, unless the list is complete */
   readonly children: (pages: Pages<Row>, more: ComponentChildren) => ComponentChildren;
 }
@@ -127,7 +147,7 @@ export function Paged<Page extends object, Row>(props: PagedProps<Page, Row>) {
   );
   const loadPages = async (
     before: Pages<Row>,
-    requestsMax = LOAD_MORE_LIMITS.requestsMax,
+    requestsMax = props.requestsMax ?? LOAD_MORE_LIMITS.requestsMax,
   ): Promise<LoadResult<Pages<Row>>> => {
     let { rows, requests, cursor } = before;
     const targetCount = rows.filter(isFound).length + LOAD_MORE_LIMITS.found;
@@ -150,10 +170,14 @@ export function Paged<Page extends object, Row>(props: PagedProps<Page, Row>) {
     // Other errors are expected, because a prefix need not be an existing or even a valid name.
     if (error !== undefined && (error.retryable || error.status >= 500)) return { error };
     const start = { rows: [], exact, requests: 0, cursor: "" };
-    return exact === undefined ? loadPages(start) : loadPages(start, 1);
+    const requestsMin = (props.keepsPages && extraPages.peek()?.all.requests) || 0;
+    let result = await (exact === undefined ? loadPages(start) : loadPages(start, 1));
+    while (result.data?.cursor && result.data.requests < requestsMin)
+      result = await loadPages(result.data);
+    return result;
   };
   return (
-    <Loaded load={loadFirstPages}>
+    <Loaded load={loadFirstPages} skipsFollowUps={props.skipsFollowUps}>
       {(first) => {
         const pages = extraPages.value?.first === first ? extraPages.value.all : first;
         const loadMore = async () => {
@@ -161,7 +185,10 @@ export function Paged<Page extends object, Row>(props: PagedProps<Page, Row>) {
           if (data === undefined) throw new Error(error?.detail);
           extraPages.value = { first, all: data };
         };
-        return children(pages, pages.cursor !== null && <Action run={loadMore}>Load more</Action>);
+        return children(
+          pages,
+          pages.cursor !== null && <Action run={loadMore}>{props.moreLabel ?? "Load more"}</Action>,
+        );
       }}
     </Loaded>
   );
