@@ -5,14 +5,17 @@ import { pagePath } from "../../command-support/install-location.ts";
 import { getDependency } from "../../command-support/manifest.ts";
 import { ALL_CLASSES, neededStores, STORE_SETTINGS, type Store } from "../project/app-needs.ts";
 import { asText, valueAt } from "../project/config-file.ts";
+import { packageDir } from "../project/locate.ts";
 import {
   findBinding,
   hasObject,
   isBoundElsewhere,
   type Project,
   projectSources,
+  setting,
   variable,
 } from "../project/project.ts";
+import { readSourceFiles } from "../project/sources.ts";
 import { STORE_VARIABLES } from "../project/store-variables.ts";
 import type { Variables, VariablesFile } from "./app-variables.ts";
 import { mentionsPackage, PACKAGE, workspaceSources } from "./workspace-sources.ts";
@@ -48,14 +51,15 @@ export function usesPackage(project: Project): boolean {
 
 /** Lists the stores that a Worker needs, for its own code and for that of its workspace packages. */
 export function workerStores(project: Project, dataDir: string): Store[] {
-  const sources = projectSources(project);
+  const stores = neededStores([...projectSources(project), ...workspaceSources(project)], project);
   const hasRedis = (id: string) => existsSync(join(dataDir, "redis", id));
-  // Before 0.13.0, a workspace package's ring, quorum and shards ran in the main Redis. New nodes would hide that data.
-  const hasOneRedis = hasRedis("main") && !hasRedis("node-1");
-  const indirect = neededStores([...sources, ...workspaceSources(project)], project).filter(
-    (store) => store !== "redis-nodes" || !hasOneRedis,
-  );
-  return [...new Set([...neededStores(sources, project), ...indirect])];
+  if (!hasRedis("main") || hasRedis("node-1")) return stores;
+  // Before 0.13.0, shared code kept its ring, quorum and shards in the main Redis. New nodes would hide that data.
+  const isInSubfolder = asText(setting(project, "main"))?.startsWith("../");
+  const ownFiles = readSourceFiles(isInSubfolder ? packageDir(project.dir) : project.dir);
+  const ownSources = ownFiles.map(({ text }) => text);
+  const needsNodes = neededStores(ownSources, project).includes("redis-nodes");
+  return stores.filter((store) => store !== "redis-nodes" || needsNodes);
 }
 
 /** Warns about classes that are bound to a Worker outside the run, whose objects do not get this run's stores. */
