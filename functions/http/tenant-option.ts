@@ -3,6 +3,7 @@
  * The option `tenant` of the session and rate-limiting middleware. It is a function, so that a failed lookup can be
  * told from an absent option.
  */
+import { asRecord } from "../../shared/kernel/as-record.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import { warnOnce } from "../../shared/kernel/warnings.ts";
 
@@ -19,12 +20,12 @@ export function tenantLookup<Args extends unknown[]>(
   method: string,
   options: { readonly tenant?: ((...args: Args) => unknown) | undefined },
 ): ((...args: Args) => Promise<string | null>) | undefined {
-  if (!("tenant" in Object(options))) return undefined;
+  if (!("tenant" in asRecord(options))) return undefined;
   const { tenant } = options;
   if (typeof tenant === "function")
     return async (...args) => parseTenant(method, await tenant(...args));
   const constant: unknown = tenant;
-  if (typeof constant !== "string" && constant !== null && !("then" in Object(constant))) {
+  if (typeof constant !== "string" && constant !== null && !("then" in asRecord(constant))) {
     warnOnce(
       `${method}: the option \`tenant\` has the type ${typeof constant}, so it is ignored and does not keep tenants apart. Pass a function that returns the tenant.`,
     );
