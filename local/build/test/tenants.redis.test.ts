@@ -54,7 +54,7 @@ beforeAll(async () => {
   const files = {
     ...parseAppFiles(GUIDE, "tenants"),
     "src/index.ts": examples[0],
-    "src/erase.ts": examples.find((code) => code.includes("function eraseCustomer")),
+    "erase.mts": examples.find((code) => code.includes("function eraseCustomer")),
     "doors.json": JSON.stringify({
       name: "doors",
       main: "doors.ts",
@@ -216,9 +216,10 @@ it("the guide erases one customer, and can be repeated", async () => {
     return new Set(uses);
   };
   for (const customer of [north, south]) expect(await useAll(customer)).toEqual(new Set([1]));
-  const script = `import { eraseCustomer } from "./src/erase.ts";
+  const script = `import { eraseCustomer } from "./erase.mts";
     const service = { url: "${url}", key: "operator", deadlineMs: 50000 };
-    for (const id of ["${north.id}", "${north.id}"]) await eraseCustomer(service, id);`;
+    const steps = "sessions topics boards policies cache items ring quorum shards stores".split(" ");
+    for (const id of ["${north.id}", "${north.id}"]) await eraseCustomer(service, id, steps);`;
   const withoutTenant = `fetch: (url, init) => fetch(url, { ...init, headers: { Authorization: "Bearer operator" } }), key:`;
   await expect(
     run("--input-type=module", "--eval", script.replace("key:", withoutTenant)),

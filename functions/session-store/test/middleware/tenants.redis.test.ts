@@ -55,7 +55,7 @@ function fixture() {
   return {
     ...own,
     annOf: (tenant: string) => own.signedIn({ userId: "ann", tenant, data: { note: "secret" } }),
-    async post(app: Pick<Hono, "request">, Cookie = "", bindings = {}) {
+    async post(app: Pick<Hono<{ Bindings: object }>, "request">, Cookie = "", bindings = {}) {
       const headers = { Cookie, Origin: ORIGIN, Host: new URL(ORIGIN).host };
       const env = Object.assign(own.env, bindings);
       const response = await app.request(ORIGIN, { method: "POST", headers }, env);
