@@ -253,6 +253,48 @@ describe("probes of the stores", () => {
   });
 });
 
+describe("a paused group", () => {
+  const group = { of: "main/orders", group: "mails" };
+  const seen = (isPaused: boolean, seenAtMs: number) =>
+    ({ ...group, kind: "paused", isPaused, seenAtMs }) as const;
+  const read = (atMs: number) =>
+    ({ ...group, kind: "read", atMs, silentMs: 0, isBusy: true }) as const;
+  const sent = { kind: "sent", of: group.of, atMs: 9 } as const;
+  const gauge = ["group_paused", { tenant: "main", topic: "orders", group: "mails" }, 1];
+
+  it("counts as stopped only a minute after it is resumed", ({ expect }) => {
+    const { note, stopped } = hub();
+    note(0, read(1), seen(true, 2), sent);
+    expect(stopped(1_000)).toEqual([]);
+    note(1_000, seen(false, 10));
+    expect([stopped(1_059), stopped(1_060)]).toEqual([[], ["mails"]]);
+  });
+
+  it("that never had a consumer has a gauge, and never counts as stopped", ({ expect }) => {
+    const { note, evaluate } = hub();
+    note(0, seen(true, 2), sent);
+    expect(evaluate(1).gauges).toEqual([gauge]);
+    note(2, seen(false, 10));
+    expect(evaluate(1_000)).toMatchObject({ gauges: [], stopped: [] });
+  });
+
+  it.for([
+    ["an earlier poll", read(2), [gauge]],
+    ["an earlier resume", seen(false, 2), [gauge]],
+    ["a later poll", read(4), []],
+    ["a later resume", seen(false, 4), []],
+  ] as const)("has the right gauge, whenever %s is reported", ([, signal, gauges], { expect }) => {
+    for (const signals of [
+      [signal, seen(true, 3)],
+      [seen(true, 3), signal],
+    ]) {
+      const { note, evaluate } = hub();
+      note(0, read(1), ...signals);
+      expect(evaluate(1).gauges).toEqual(gauges);
+    }
+  });
+});
+
 describe("a group with alertOnDeadLetters", () => {
   const group = { of: "main/orders", group: "mails" };
   const changed = { ...group, kind: "dead_letters" } as const;
@@ -315,6 +357,42 @@ describe("a group with alertOnDeadLetters", () => {
     expect(counts(1).known).toBe(1);
     note(2, read(false));
     expect(counts(2)).toEqual({ due: 0, known: 0 });
+  });
+
+  const others = (length: number) =>
+    Array.from({ length }, (_, n) => ({ ...read(true), of: `t${n}/orders` }));
+
+  it("goes before 1,000 healthy tenants, both to raise its alert and to end it", ({ expect }) => {
+    const { note, probe, list } = watchingHub();
+    const tooEarly = list(0);
+    probe(0, false);
+    note(1, ...others(1_000));
+    note(2, { ...changed, isNew: true }, read(true));
+    probe(2, false, tooEarly);
+    const due = list(3).due.slice(0, 1);
+    expect(due).toMatchObject([group]);
+    probe(3, true, { due, known: [] });
+    note(4, changed);
+    expect(list(4).due[0]).toMatchObject(group);
+  });
+
+  it("gets its turn beside alerting groups, if an older Worker reports its dead letter", ({
+    expect,
+  }) => {
+    const { note, probe, list } = watchingHub();
+    probe(0, false);
+    note(1, ...others(50));
+    probe(1, true);
+    note(2, changed);
+    note(3, ...others(50).map(({ of }) => ({ ...changed, of, isNew: true as const })));
+    expect(list(3).due).toContainEqual(expect.objectContaining(group));
+  });
+
+  it("keeps its alert during a pause", ({ expect }) => {
+    const { note, probe, counts } = watchingHub();
+    probe(0, true);
+    note(1, { ...group, kind: "paused", isPaused: true, seenAtMs: 1 });
+    expect(counts(1).known).toBe(1);
   });
 
   it("keeps its alert however many other groups are active", ({ expect }) => {

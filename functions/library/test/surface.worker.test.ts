@@ -152,6 +152,21 @@ const topic: Story = async (kv, name) => {
   expect(await orders.cancel("remind/5")).toBeNull();
   await refused(orders.cancel("remind 4"), { code: "bad_body" });
   expect(await orders.stats()).toMatchObject({ delayed: 0 });
+  expect(await mails.pause()).toEqual({ paused: true });
+  const key = "ann+b &é/%20";
+  const reminder = await orders.send({ order: 5 }, { key, delayMs: 86_400_000 });
+  expect(await all(orders.delayed({ key }))).toMatchObject([reminder]);
+  expect(await orders.deliverNow(reminder)).toEqual({ applied: true });
+  await refused(orders.deliverNow({ id: "1-0-0" }), { code: "bad_body" });
+  const waiting = await all(mails.waiting({ key }));
+  expect(waiting.map(({ payload }) => payload.order)).toEqual([5]);
+  expect(await all(orders.retained({ key, since: "2020-01-01T00:00:00Z" }))).toEqual(waiting);
+  await refused(orders.retained({ since: "yesterday" }), { code: "bad_query" });
+  expect(await all(mails.inFlight({ key }))).toEqual([]);
+  expect(await mails.retryNow({ id: "1-0-0", deliveries: 1, nextAttemptAt: 1 })).toEqual({
+    applied: false,
+  });
+  expect(await mails.resume()).toEqual({ paused: false });
   await refused(kv.topic(name).send("x".repeat(5 * 1024 * 1024)), { code: "too_large" });
 };
 

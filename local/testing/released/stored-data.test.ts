@@ -123,6 +123,24 @@ describe.for(recordedVersions())("the data of %s", (version) => {
     ]);
   });
 
+  // The next test shows that the pause has lost nothing.
+  it("line-streams pauses and resumes a group that predates format 19", async ({ expect }) => {
+    const topic = kv.topic(GROUP.topic);
+    const { groups } = await topic.stats();
+    expect(groups.map(({ pausedAt }) => pausedAt)).toEqual([undefined]);
+    await topic.group(GROUP.group).pause();
+    const input = { path: GROUP, body: { consumer: "new", max: 9, waitMs: 0 } };
+    const { data } = await kv.request(
+      "POST /line-streams/topics/{topic}/groups/{group}/poll",
+      input,
+    );
+    expect(data).toEqual({ messages: [] });
+    expect((await topic.stats()).groups).toMatchObject([
+      { pausedAt: expect.any(Number), lag: 1, pending: 1, dead: 1 },
+    ]);
+    await topic.group(GROUP.group).resume();
+  });
+
   it("line-streams has each message in the state in which it was left", async ({ expect }) => {
     const topic = kv.topic(GROUP.topic);
     const group = topic.group(GROUP.group);

@@ -4,7 +4,7 @@ import { sleep } from "../../kernel/time.ts";
 import type { TypedCall } from "../call-types.ts";
 import { KvError } from "../problem.ts";
 import { consume } from "./consume.ts";
-import { PermanentError } from "./failure.ts";
+import { PermanentError, RetryAfterError } from "./failure.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => {
@@ -57,6 +57,31 @@ describe("`consume`", () => {
     await vi.runAllTimersAsync();
     await consumed;
     expect(told).toMatchObject(Array(3).fill({ name: "Refused" }));
+  });
+
+  it("falls back to an hour, with a warning, if the service rejects a longer delay", async ({
+    expect,
+  }) => {
+    const warn = spyOnLog("warn");
+    const { service } = groupWith(1);
+    const accepted: unknown[] = [];
+    const request = async (route: string, input: { body: { delayMs: number } }) => {
+      if (!route.endsWith("/nack")) return await service.request(route as never, input as never);
+      if (input.body.delayMs > 3_600_000) return { error: { code: "bad_body", retryable: false } };
+      accepted.push(input.body);
+      return { data: { results: [] } };
+    };
+    const stop = new AbortController();
+    const options = { ...GROUP, signal: stop.signal, onError: () => stop.abort() };
+    const consumed = consume(
+      { ...service, request: request as unknown as TypedCall },
+      options,
+      () => Promise.reject(new RetryAfterError("Busy", "7200")),
+    );
+    await vi.runAllTimersAsync();
+    await consumed;
+    expect(accepted).toMatchObject([{ delayMs: 3_600_000, error: "RetryAfterError: Busy" }]);
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("at most an hour"));
   });
 
   it("logs a warning for a failure that is retried, and otherwise an error", async ({ expect }) => {

@@ -1,7 +1,8 @@
 import { describe, it } from "vitest";
 import { LockRefused } from "../methods/lock-errors.ts";
 import { KvError } from "../problem.ts";
-import { redeliveryDelayMs } from "./retry-delay.ts";
+import { RetryAfterError } from "./failure.ts";
+import { redeliveryDelayMs, requestedDelayMs } from "./retry-delay.ts";
 
 const UNAVAILABLE = { code: "postgres_unavailable", detail: "", status: 503, retryable: true };
 const outage = new KvError({ ...UNAVAILABLE, storeDown: true });
@@ -45,3 +46,31 @@ describe("the delays of a message", () => {
     expect(delaysAfter(outage, 3_599_000)).toEqual(Array(3).fill(3_600_000));
   });
 });
+
+it.for([
+  [30, 30],
+  ["30", 30_000],
+  [" 3600 ", 3_600_000],
+  [Infinity, 86_400_000],
+  ["999999", 86_400_000],
+  ["Sat, 02 Jan 2027 12:01:00 GMT", 60_000],
+  ["Saturday, 02-Jan-27 12:01:00 GMT", 60_000],
+  ["Sat Jan  2 12:01:00 2027", 60_000],
+  ["Sat, 02 Jan 2027 11:00:00 GMT", 0],
+  ["in 3600", 0],
+  ["-3600", 0],
+  ["", 0],
+  [-1, 0],
+  [Number.NaN, 0],
+  [null, 0],
+  [undefined, 0],
+] as const)(
+  "a RetryAfterError with %o asks for %i ms, plus jitter",
+  ([retryAfter, ms], { expect }) => {
+    const error = new RetryAfterError("Busy", retryAfter);
+    const delays = [0, 1].map((random) =>
+      requestedDelayMs(error, Date.UTC(2027, 0, 2, 12), () => random),
+    );
+    expect(delays).toEqual([ms, ms + ms / 10]);
+  },
+);

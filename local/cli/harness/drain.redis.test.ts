@@ -1,0 +1,122 @@
+import type { Miniflare } from "miniflare";
+import { afterAll, beforeAll, describe, expect, inject, it } from "vitest";
+import { type Client, createClient, RetryAfterError } from "../../../shared/client/index.ts";
+import { bundleSource, withLongFirstAttempt } from "../../testing/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../testing/miniflare.ts";
+import { drain } from "./drain.ts";
+
+const DAY_MS = 86_400_000;
+const FAST = { fastForward: true, timeoutMs: 60_000 };
+
+/** Each test has its own tenant, which is its API key. The group `slow` cancels a send some time after it was asked to. */
+const APP = `
+  import { Hono } from "hono";
+  import { patternsOf } from "../../../functions/library/patterns-of.ts";
+  import { consumers } from "../../../functions/line-streams/consumers/index.ts";
+  import { lineStreams } from "../../../functions/line-streams/index.ts";
+  export const StreamMonitor = consumers({
+    jobs: {
+      fast: {
+        retryMs: 3_600_000,
+        maxDeliveries: 3,
+        handle({ payload }) { if (payload === "failing") throw new Error("Down"); },
+      },
+      async slow({ payload, tenant }, env) {
+        if (payload !== "canceling") return;
+        await scheduler.wait(500);
+        await patternsOf(lineStreams)(env, { tenant }).topic("jobs").cancel("unwanted");
+      },
+    },
+  });
+  const caller = (c) => ({ tenant: c.req.header("Authorization").slice(7), scopes: ["read", "write", "admin"] });
+  export default new Hono().route("/line-streams", lineStreams({ caller }));`;
+
+let worker: Miniflare;
+let url: string;
+
+beforeAll(async () => {
+  const contents = await bundleSource(APP, { dir: import.meta.dirname });
+  const redis = inject("redis");
+  const app = {
+    ...moduleWorker(withLongFirstAttempt(contents)),
+    bindings: { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token },
+    durableObjects: { STREAM_MONITOR: { className: "StreamMonitor", useSQLite: true } },
+  };
+  worker = startMiniflare([app], QUIET);
+  url = (await worker.ready).origin;
+});
+afterAll(() => worker?.dispose());
+
+const newClient = (options = {}) =>
+  createClient({ url, key: `t${crypto.randomUUID().slice(0, 8)}`, deadlineMs: 60_000, ...options });
+const retained = async (kv: Client) =>
+  (await kv.topic("jobs").retained()).messages.map(({ payload }) => payload);
+
+describe("drain with fastForward", () => {
+  it.for([undefined, "fast"])(
+    "lets any handler cancel a later message (group: %s)",
+    async (group) => {
+      const kv = newClient();
+      for (const [payload, days] of [
+        ["failing", 3],
+        ["unwanted", 2],
+        ["canceling", 1],
+      ] as const)
+        await kv
+          .topic("jobs")
+          .send(payload, { key: "k", delayMs: days * DAY_MS, idempotencyKey: payload });
+      if (group) await kv.topic("jobs").group("without-consumer", {}).waiting();
+      expect(await drain(kv, "jobs", { ...FAST, group })).toMatchObject([
+        { group: "fast", payload: "failing", deliveries: 3 },
+      ]);
+      expect(await retained(kv)).toEqual(["canceling", "failing"]);
+    },
+  );
+
+  it("skips only backoffs with skipDelayed", async () => {
+    const kv = newClient();
+    await kv.topic("jobs").sendAll([{ payload: "failing" }, { payload: "later", delayMs: DAY_MS }]);
+    expect(await drain(kv, "jobs", { ...FAST, skipDelayed: true })).toHaveLength(1);
+    expect(await retained(kv)).toEqual(["failing"]);
+  });
+
+  it("handles escaped names, and a consume loop that asks for a day's delay", async () => {
+    const kv = newClient();
+    const [name, groupName] = ["Orders é/1", "Mails é/1"];
+    const group = kv.topic(name).group(groupName, { maxDeliveries: 2 });
+    const startedAtMs = Date.now();
+    await kv.topic(name).sendAll([{ payload: 1 }, { payload: 2, delayMs: DAY_MS }]);
+    const stop = new AbortController();
+    const fail = () => Promise.reject(new RetryAfterError("Busy", DAY_MS));
+    const consuming = group.consume(fail, { signal: stop.signal, onError() {} });
+    try {
+      await expect
+        .poll(async () => (await group.inFlight()).messages[0]?.nextAttemptAt)
+        .toBeGreaterThanOrEqual(startedAtMs + DAY_MS);
+      expect(await drain(kv, name, { ...FAST, group: groupName })).toHaveLength(2);
+    } finally {
+      stop.abort();
+      await consuming;
+    }
+  });
+
+  it.for([
+    ["slow", 'The group "slow" is paused'],
+    ["typo", 'no consumer group "typo"'],
+  ] as const)("delivers nothing for the group %s, and says why", async ([group, reason]) => {
+    const kv = newClient();
+    await kv.topic("jobs").group("slow").pause();
+    await kv.topic("jobs").send("later", { delayMs: DAY_MS });
+    await expect(drain(kv, "jobs", { ...FAST, group, timeoutMs: 300 })).rejects.toThrow(reason);
+    expect(await retained(kv)).toEqual([]);
+  });
+
+  it("throws the error of a failed request", async () => {
+    const kv = newClient({
+      fetch: (to: string, init: RequestInit) =>
+        fetch(to, to.includes("deliver-now") ? { ...init, body: "{}" } : init),
+    });
+    await kv.topic("jobs").send("later", { delayMs: DAY_MS });
+    await expect(drain(kv, "jobs", FAST)).rejects.toMatchObject({ code: "bad_body" });
+  });
+});
