@@ -18,7 +18,7 @@ const PROBES_MAX = 50;
 /** A group with dead letters is probed this often, so that a lost signal cannot leave the alert firing. */
 const RECHECK_MS = 5 * 60_000;
 /** The `probeAtMs` of a group that is not in the alert yet, but has reported a new dead letter. */
-const URGENT = 0;
+const URGENT = { certain: 0, possible: 1 } as const;
 
 /** Keyed by `<tenant>/<topic>/<group>`. `probeAtMs` is null while no probe is needed. */
 export type WatchedGroups = TenantMap<WatchedGroup & { readonly probeAtMs: number | null }>;
@@ -38,8 +38,8 @@ export function noteActivity(groups: WatchedGroups, signal: HealthSignal, nowMs:
   const { hasDeadLetters = false, version = 0, probeAtMs } = groups.get(name) ?? {};
   if (option === false) groups.delete(name);
   if (!(option ?? groups.has(name))) return true;
-  const isUrgent = signal.kind === "dead_letters" && signal.isNew && !hasDeadLetters;
-  const dueAtMs = isUrgent ? URGENT : Math.min(probeAtMs ?? nowMs, nowMs);
+  const newLetter = signal.kind === "dead_letters" && !hasDeadLetters && signal.newLetter;
+  const dueAtMs = Math.min(probeAtMs ?? nowMs, newLetter ? URGENT[newLetter] : nowMs);
   const watched = { of, group, hasDeadLetters, version: version + 1, probeAtMs: dueAtMs };
   return groups.admit(name, watched, WATCHED_MAX);
 }
@@ -53,7 +53,7 @@ export function listWatched(
   const allDue = all
     .filter(({ probeAtMs }) => probeAtMs !== null && probeAtMs <= nowMs)
     .sort((a, b) => Number(a.probeAtMs) - Number(b.probeAtMs));
-  const urgent = allDue.filter(({ probeAtMs }) => probeAtMs === URGENT);
+  const urgent = allDue.filter(({ probeAtMs }) => probeAtMs === URGENT.certain);
   // These may end an alert. They leave room for the others, whose signal may be lost or come from an older Worker.
   const alerting = allDue.filter((group) => group.hasDeadLetters).slice(0, PROBES_MAX / 2);
   const due = [...new Set([...urgent, ...alerting, ...allDue])].slice(0, PROBES_MAX);
@@ -68,8 +68,8 @@ export function recordProbe(groups: WatchedGroups, probed: WatchedGroup, nowMs: 
   if (current === undefined) return;
   const recheckAtMs = hasDeadLetters ? nowMs + RECHECK_MS : null;
   // A signal that arrived during the probe may have reported a dead letter that the probe was too early for.
-  const isUrgent = !hasDeadLetters && (current.probeAtMs === URGENT || current.hasDeadLetters);
-  const repeatAtMs = isUrgent ? URGENT : nowMs;
+  const requestedAtMs = current.hasDeadLetters ? URGENT.possible : (current.probeAtMs ?? nowMs);
+  const repeatAtMs = !hasDeadLetters && requestedAtMs <= URGENT.possible ? requestedAtMs : nowMs;
   const probeAtMs = version === current.version ? recheckAtMs : repeatAtMs;
   groups.set(name, { ...current, hasDeadLetters, probeAtMs });
 }

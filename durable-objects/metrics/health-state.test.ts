@@ -270,6 +270,19 @@ describe("a paused group", () => {
     expect([stopped(1_059), stopped(1_060)]).toEqual([[], ["mails"]]);
   });
 
+  it("is probed only after a send that no poll has followed, in case its resume went unreported", ({
+    expect,
+  }) => {
+    const { note, evaluate } = hub();
+    const probed = (seconds: number) => evaluate(seconds, false).survey?.topics.length ?? 0;
+    note(0, read(1), seen(true, 2));
+    expect(probed(1_000)).toBe(0);
+    note(1_000, sent);
+    expect([1_299, 1_300, 1_301].map(probed)).toEqual([0, 1, 0]);
+    note(1_302, { ...seen(true, 10), isFromPoll: true });
+    expect(probed(9_000)).toBe(0);
+  });
+
   it("that never had a consumer has a gauge, and never counts as stopped", ({ expect }) => {
     const { note, evaluate } = hub();
     note(0, seen(true, 2), sent);
@@ -367,7 +380,8 @@ describe("a group with alertOnDeadLetters", () => {
     const tooEarly = list(0);
     probe(0, false);
     note(1, ...others(1_000));
-    note(2, { ...changed, isNew: true }, read(true));
+    note(1, ...others(100).map(({ of }) => ({ ...changed, of, newLetter: "possible" as const })));
+    note(2, { ...changed, newLetter: "certain" }, read(true));
     probe(2, false, tooEarly);
     const due = list(3).due.slice(0, 1);
     expect(due).toMatchObject([group]);
@@ -384,7 +398,7 @@ describe("a group with alertOnDeadLetters", () => {
     note(1, ...others(50));
     probe(1, true);
     note(2, changed);
-    note(3, ...others(50).map(({ of }) => ({ ...changed, of, isNew: true as const })));
+    note(3, ...others(50).map(({ of }) => ({ ...changed, of, newLetter: "certain" as const })));
     expect(list(3).due).toContainEqual(expect.objectContaining(group));
   });
 

@@ -18,6 +18,7 @@ import {
   type HealthQuery,
   type HealthSignal,
   type HealthSnapshot,
+  isIdleSignal,
   type Report,
   type ResourceName,
   type StatsRequest,
@@ -134,7 +135,7 @@ export class HealthState {
     for (const signal of signs) {
       this.#apply(signal, nowMs);
       const usedResources = signal.kind === "store" ? state.stores : state.topics;
-      const isUse = signal.kind !== "read" || signal.isBusy;
+      const isUse = !isIdleSignal(signal);
       if (isUse && usedResources.size < RESOURCES_MAX) usedResources.add(signal.of);
     }
   }

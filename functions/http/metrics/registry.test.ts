@@ -101,7 +101,7 @@ it("keeps a new dead letter beside any number of routine signals", ({ expect }) 
   const registry = metricsRegistry();
   const routine = { kind: "dead_letters", of: "shop/orders", group: "mails" } as const;
   for (let n = 0; n < 5_000; n += 1) registry.note({ ...routine, of: `t${n}/orders` });
-  registry.note({ ...routine, isNew: true });
+  registry.note({ ...routine, newLetter: "certain" });
   registry.note(routine);
-  expect(registry.drainSigns()).toContainEqual({ ...routine, isNew: true });
+  expect(registry.drainSigns()).toContainEqual({ ...routine, newLetter: "certain" });
 });

@@ -149,13 +149,15 @@ export function metricsRegistry(): MetricsRegistry {
 
 /** Whether no later poll would repeat this signal about a group. */
 function isOneOff(signal: HealthSignal): boolean {
-  if (signal.kind === "dead_letters") return signal.isNew === true;
-  return signal.kind === "gone" || signal.kind === "paused";
+  if (signal.kind === "dead_letters") return signal.newLetter === "certain";
+  return signal.kind === "gone" || (signal.kind === "paused" && !signal.isFromPoll);
 }
 
 /** The later signal wins, but keeps what the hub must not miss of the earlier one. */
 function mergeSignals(earlier: HealthSignal | undefined, later: HealthSignal): HealthSignal {
-  if (earlier?.kind === "dead_letters" && earlier.isNew) return earlier;
+  if (earlier?.kind === "dead_letters" && earlier.newLetter && !isOneOff(later)) return earlier;
+  if (earlier?.kind === "paused" && later.kind === "paused" && earlier.seenAtMs > later.seenAtMs)
+    return earlier;
   if (earlier?.kind === "read" && later.kind === "read" && earlier.isBusy)
     return { ...later, isBusy: true };
   if (earlier?.kind !== "delayed" || later.kind !== "delayed") return later;

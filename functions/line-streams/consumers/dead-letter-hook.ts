@@ -14,6 +14,7 @@ import { readRows, type Sql } from "../../../durable-objects/sql.ts";
 import { groupLabel } from "../../../shared/client/consumer/failure.ts";
 import { retryDelayMs } from "../../../shared/client/consumer/retry-delay.ts";
 import { runWithTimeout } from "../../../shared/client/consumer/watchdog.ts";
+import { hideKey } from "../../../shared/client/problem.ts";
 import type { Clock } from "../../../shared/kernel/time.ts";
 import type { StreamsContext } from "../context.ts";
 import { readLetter } from "../dead-letters.ts";
@@ -106,8 +107,8 @@ export class DeadLetterHook {
     } catch (error) {
       if (reportsSubrequestLimit(error)) this.#host.budget.fallBack();
       const failed = `${groupLabel(this.#group)}: onDeadLetter has failed for message ${id}`;
-      if (isLast) console.error(`${failed}, and will not be called again.`, error);
-      else console.warn(`${failed}, and will be retried.`, error);
+      if (isLast) console.error(`${failed}, and will not be called again.`, hideKey(error));
+      else console.warn(`${failed}, and will be retried.`, hideKey(error));
     }
   }
 

@@ -14,6 +14,8 @@
  *    objects, counted from an object's latest event, so handlers that send to their own topic or to each other's would
  *    otherwise go one level deeper with each message. An alarm resets both that depth and the subrequest count
  *    (`subrequest-budget.ts`).
+ *
+ * Long because these invariants depend on every place that sets the alarm or ends a run.
  */
 
 import {

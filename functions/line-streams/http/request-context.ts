@@ -4,7 +4,10 @@ import type { BoundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { Group } from "../../../shared/protocols/line-streams/group-config.ts";
 import type { Topic } from "../../../shared/protocols/line-streams/topic-config.ts";
-import type { TopicSignal } from "../../../shared/protocols/metrics/health-signals.ts";
+import {
+  isIdleSignal,
+  type TopicSignal,
+} from "../../../shared/protocols/metrics/health-signals.ts";
 import type { Monitor } from "../../../shared/protocols/waiting/monitor.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import type { Call } from "../../http/endpoint.ts";
@@ -137,7 +140,7 @@ class RequestContext implements StreamsContext {
     isolate.metrics.note({ ...signal, of: `${this.space.tenant}/${topic}` });
     // Flush the metrics here, because subscriptions and push consumers have no end of request that would trigger a
     // flush. Idle polls are excluded, since they must not call the metrics hub.
-    if (signal.kind !== "read" || signal.isBusy) isolate.flush?.plan(waitUntil);
+    if (!isIdleSignal(signal)) isolate.flush?.plan(waitUntil);
   }
 
   readonly afterReply: StreamsContext["afterReply"] = (work, isIdle) => {

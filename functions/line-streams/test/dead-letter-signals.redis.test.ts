@@ -18,13 +18,14 @@ describe.for([false, true])(
       ["error", 5, 0],
       ["timeout", 5, 0],
     ] as const)("after one %s with maxDeliveries %i: %i", async ([cause, maxDeliveries, dead]) => {
-      const { link, fixture, calls, of, send, stats, passHours } = await openQueue(redis, {
+      const { link, fixture, calls, of, send, stats } = await openQueue(redis, {
         maxDeliveries,
       });
       await send("a");
       const messages = await calls.take(of.topic);
-      passHours(2);
-      await calls.newGroup(of.topic, { name: "other" }); // The isolate learns the store's new time.
+      const { group, due } = fixture.keys(of.topic).group(of.group);
+      await redis.command(["ZUNIONSTORE", due(0), 1, due(0), "WEIGHTS", 0]);
+      await redis.command(["HDEL", group, "quiet"]);
       const signals: TopicSignal[] = [];
       const fail = (): Promise<unknown> => {
         const context = {
@@ -38,7 +39,8 @@ describe.for([false, true])(
       };
       await (isLost ? withFault(link, { kind: "drop-response" }, fail) : fail());
       expect(await stats()).toMatchObject({ dead });
-      expect(signals.some((signal) => "isNew" in signal)).toBe(dead > 0 || isLost);
+      const reported = signals.flatMap((signal) => ("newLetter" in signal ? signal.newLetter : []));
+      expect(reported).toEqual(isLost ? ["possible"] : Array(dead).fill("certain"));
     });
   },
 );

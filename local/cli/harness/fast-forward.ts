@@ -5,7 +5,7 @@
  */
 import type { Invoke } from "../../../shared/client/methods/invoke.ts";
 import { paginate } from "../../../shared/client/methods/pages.ts";
-import type { GroupStats } from "../../../shared/client/patterns/line-streams.ts";
+import type { GroupStats, TopicStats } from "../../../shared/client/patterns/line-streams.ts";
 import {
   GROUP,
   type InFlightMessage,
@@ -37,11 +37,13 @@ export class FastForward {
     }
   }
 
-  /** Delivers the messages with the earliest due time, unless one of these groups is at work. */
-  async endNextDelay(groups: readonly GroupStats[]): Promise<void> {
+  /** Delivers the messages with the earliest due time, unless one of the topic's groups is at work. */
+  async endNextDelay({ groups, delayed }: TopicStats): Promise<void> {
     if ((await Promise.all(groups.map((stats) => this.#isAtWork(stats)))).includes(true)) return;
     const path = { topic: this.#topic };
     const { messages } = await this.#invoke(`GET ${TOPIC}/delayed`, { path });
+    // A message that has fallen due since the stats were read may be running by now.
+    if ((await this.#invoke(`GET ${TOPIC}`, { path })).delayed !== delayed) return;
     for (const { id, deliverAt } of messages) {
       if (deliverAt !== messages[0]?.deliverAt) return;
       await this.#invoke(`POST ${TOPIC}/deliver-now`, { path, body: { id, deliverAt } });

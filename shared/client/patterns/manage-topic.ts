@@ -34,6 +34,7 @@ export interface ManageTopicApi<Payload = unknown> {
    * the other delayed messages of its key, and `cancel` then reports it as `tooLate`.
    *
    * `applied` is false if the message was canceled or is no longer delayed, which includes a retry after a lost response.
+   * A message that was sent without a delay has no `deliverAt`, and is rejected with `bad_body`.
    *
    * @example
    * await reminders.deliverNow(await reminders.send(booking, { delayMs: 86_400_000 }));

@@ -1,11 +1,11 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { maintainTopic } from "../../../../durable-objects/line-streams/topic-maintenance.ts";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { FAULTS, withFault } from "../../../../local/testing/write-contract.ts";
 import { deleteGroup } from "../../delete.ts";
 import { putGroup } from "../../groups.ts";
 import { setPaused } from "../../pause.ts";
-import { WAIT_MS_MAX } from "../../poll.ts";
+import { fetchMessages, WAIT_MS_MAX } from "../../poll.ts";
 import { ACK, GROUP, payloadsOf } from "../calls.ts";
 import { createFixture } from "../fixture.ts";
 import { withRejectedCommands } from "../injected-bugs.ts";
@@ -49,6 +49,18 @@ describe("a paused group", () => {
     const received = await calls.take(topic, { group: "other" });
     expect(await calls.settle(topic, received, ACK, "other")).toEqual(["ok", "ok"]);
     expect(await send("d")).toMatchObject({ kind: "backlog_full", groups: [GROUP] });
+  });
+
+  it("rejects no poll of a consumer at its limit, and tells monitoring of the pause", async () => {
+    const { fixture, of, pause } = await openQueue(redis);
+    await pause();
+    await redis.command(["HSET", fixture.keys(of.topic).group(GROUP).group, "c ann", 1_000]);
+    const context = { ...fixture.request(), note: vi.fn() };
+    const options = { ...of, consumer: "ann", max: 1, waitMs: 0 };
+    expect(await fetchMessages(context, options, context.attempts)).toMatchObject({ messages: [] });
+    expect(context.note.mock.calls).toMatchObject([
+      [of.topic, { isPaused: true, isFromPoll: true }],
+    ]);
   });
 
   it("stays paused with new settings, but not when it is recreated", async () => {
