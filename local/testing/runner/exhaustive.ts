@@ -32,6 +32,8 @@ export const EXHAUSTIVE_FILES: readonly string[] = [
   "functions/leaderboard/test/faults/full-store.redis.test.ts",
   "functions/library/test/full-stores.test.ts",
   "functions/library/test/interrupted/checkout.redis.test.ts",
+  "functions/library/test/interrupted/reschedule.redis.test.ts",
+  "functions/library/test/interrupted/webhooks.redis.test.ts",
   "functions/library/test/outages/healthy-stores.redis.test.ts",
   "functions/library/test/outages/hiccups.redis.test.ts",
   "functions/library/test/outages/outages.redis.test.ts",
@@ -42,6 +44,7 @@ export const EXHAUSTIVE_FILES: readonly string[] = [
   "functions/sharding-replica/test/full-shard.redis.test.ts",
   "functions/sharding-replica/test/recovery.redis.test.ts",
   "functions/sharding-replica/test/resharding.redis.test.ts",
+  "local/cli/backup/test/many-tenants.redis.test.ts",
   // Large amounts of data.
   "durable-objects/bloom-sstable/test/legacy-tables.test.ts",
   "durable-objects/bloom-sstable/test/lists.test.ts",
@@ -77,6 +80,7 @@ export const EXHAUSTIVE_FILES: readonly string[] = [
   "functions/rate-limiting/test/processes.redis.test.ts",
   "functions/session-store/test/processes.redis.test.ts",
   // Every SDK call against the emulators, and every kind of project against the commands.
+  "local/cli/backup/test/missing-databases.redis.test.ts",
   "local/cli/backup/test/nightly-workflow.test.ts",
   "local/cli/dev/app-environment.test.ts",
   "local/cli/doctor/project-checks.test.ts",
