@@ -50,6 +50,8 @@ export const CONSOLE_ALERTS_PATH = "/alerts";
 export interface ConsoleAlert {
   readonly cause: string;
   readonly detail: string;
-  /** The consumer groups that raise it, as far as the page may know them. */
-  readonly groups: readonly Readonly<Record<"tenant" | "topic" | "group", string>>[];
+  /** The consumer groups that raise it. Absent if `/metrics` could not be read. */
+  readonly groups?: readonly AlertingGroup[] | undefined;
 }
+
+export type AlertingGroup = Readonly<Record<"tenant" | "topic" | "group", string>>;

@@ -111,19 +111,18 @@ function RequestedTenant({ token, target }: TargetProps) {
 
 function Alerts({ token, target }: TargetProps) {
   // Without `monitoring()`, each refresh would send a request to the app's own routes.
-  const isMonitored = useRef(true);
-  const load = async () => {
-    if (!isMonitored.current) return { data: null };
+  const isMonitored = useRef<boolean | null>(null);
+  const load = async (): Promise<LoadResult<readonly ConsoleAlert[]>> => {
+    if (isMonitored.current === false) return { data: [] };
     const { data, error } = await getJson<ConsoleAlert[] | null>(CONSOLE_ALERTS_PATH, { token });
-    isMonitored.current = data !== null;
-    return {
-      data,
-      error: error && { ...error, detail: `The alerts could not be read. ${error.detail}` },
-    };
+    if (error === undefined) isMonitored.current ??= data !== null;
+    if (data || isMonitored.current === false) return { data: data ?? [] };
+    const detail = `The alerts could not be read. ${error?.detail ?? "/health/ready no longer returns the health report."}`;
+    return { error: { code: "no_answer", status: 0, retryable: true, detail } };
   };
   return (
     <Loaded load={load} isQuiet>
-      {(alerts) => alerts && <FiringAlerts alerts={alerts} target={target} />}
+      {(alerts) => <FiringAlerts alerts={alerts} target={target} />}
     </Loaded>
   );
 }

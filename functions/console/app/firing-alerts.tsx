@@ -1,6 +1,6 @@
 /** @module The Worker's firing alerts, above every section of the `console` command's page. */
 import { originalName } from "../../../shared/client/methods/stored-name.ts";
-import type { ConsoleAlert, ConsoleTarget } from "../../../shared/tooling.ts";
+import type { AlertingGroup, ConsoleAlert, ConsoleTarget } from "../../../shared/tooling.ts";
 import { linkTo } from "./hash-route.ts";
 import { linkToTenant } from "./tenant-picker.tsx";
 
@@ -11,7 +11,7 @@ interface FiringAlertsProps {
 
 export function FiringAlerts({ alerts, target }: FiringAlertsProps) {
   if (alerts.length === 0) return null;
-  const describe = ({ tenant, topic, group }: ConsoleAlert["groups"][number]) => {
+  const describe = ({ tenant, topic, group }: AlertingGroup) => {
     const text = `Tenant ${tenant}, topic ${originalName(topic) ?? topic}, group ${originalName(group) ?? group}`;
     const route = ["line-streams", "data", topic, group];
     const href =
@@ -25,12 +25,18 @@ export function FiringAlerts({ alerts, target }: FiringAlertsProps) {
     // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users need it to scroll a long list.
     <section class="alerts" aria-label="Firing alerts" tabIndex={0}>
       <h2>Firing alerts, across all tenants</h2>
-      {alerts.map(({ cause, detail, groups }) => (
+      {alerts.map(({ cause, detail, groups = [] }) => (
         <div key={cause + detail}>
           <code class="bad">{cause}</code> {detail}
           {groups.length > 0 && <ul>{groups.map(describe)}</ul>}
         </div>
       ))}
+      {alerts.some(({ groups }) => groups === undefined) && (
+        <div class="soft">
+          The affected tenants could not be read from /metrics, which needs the scope
+          "operator:read".
+        </div>
+      )}
     </section>
   );
 }

@@ -116,6 +116,19 @@ describe("tenants in the console", { tags: "browser" }, () => {
     expect(await (await get("/health/ready")).text()).not.toContain("west");
   });
 
+  it("keeps an alert in view while the health check is out of reach", async () => {
+    const page = await open("operator");
+    await alertsOf(page).waitFor();
+    await page.route("**/alerts", (route) => route.fulfill({ body: "null" }), { times: 1 });
+    await press(page, "Refresh");
+    const warning = page.getByText("last known state. The alerts could not be read.");
+    await warning.waitFor();
+    expect(await alertsOf(page).innerText()).toContain(ALERTING_GROUP);
+    await press(page, "Refresh");
+    await warning.waitFor({ state: "detached" });
+    expect(await alertsOf(page).innerText()).toContain(ALERTING_GROUP);
+  });
+
   it("opens a tenant that is not listed, and rejects an invalid name", async () => {
     const page = await open("operator");
     await switchByName(page, "org:new");
@@ -137,6 +150,7 @@ describe("tenants in the console", { tags: "browser" }, () => {
     expect(await page.getByText("Switch tenant").count()).toBe(0);
     await alertsOf(page).getByText("dead_letters").waitFor();
     expect(await alertsOf(page).getByRole("listitem").allTextContents()).toEqual(groups);
+    expect(await alertsOf(page).getByText("operator:read").isVisible()).toBe(key === "writer");
     expect(await alertsOf(page).getByRole("link").count()).toBe(0);
 
     await goToTenant(page, "org:south");

@@ -9,7 +9,7 @@ import {
   fetchWithToken,
   readRefusal,
 } from "../../command-support/target-fetch.ts";
-import { type Target, unreachableError } from "../target/find-target.ts";
+import { type Target, TargetError, unreachableError } from "../target/find-target.ts";
 
 export interface ConsoleResponse {
   readonly status: number;
@@ -74,7 +74,7 @@ export async function forward(
 /**
  * Sends a request of the console's own. Returns null if the response is from the app or a proxy, and not the library.
  *
- * @throws TargetError if there is no response
+ * @throws TargetError if there is no response, or only an error page, which may hide the library
  */
 export async function getFromWorker(
   url: string,
@@ -92,10 +92,19 @@ export async function getFromWorker(
     if (response.headers.has("Kv-Request-Id"))
       return { status: response.status, text: await response.text() };
     await response.body?.cancel();
+    throwIfUnavailable(url, response);
     return null;
   } catch (error) {
-    throw unreachableError(url, error);
+    throw error instanceof TargetError ? error : unreachableError(url, error);
   }
+}
+
+export function throwIfUnavailable(url: string, { status }: { readonly status: number }): void {
+  if (status === 429 || status >= 500)
+    throw new TargetError(
+      "unreachable",
+      `${url} responded with status ${status}. Try again, or check the Worker's logs.`,
+    );
 }
 
 async function toConsoleResponse(response: Response, target: Target): Promise<ConsoleResponse> {

@@ -4,7 +4,9 @@ import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { beforeAll, describe, it, onTestFinished } from "vitest";
 import { findTarget } from "../target/find-target.ts";
+import { readAlerts } from "./alerts.ts";
 import { startConsole } from "./server.ts";
+import { findTenantAccess } from "./tenant-access.ts";
 
 const key = "the-api-key";
 const ALERT = { cause: "dead_letters", detail: "A group has dead letters." };
@@ -19,8 +21,9 @@ const worker = createServer((incoming, response) => {
   received.push(incoming);
   const { url = "", headers } = incoming;
   if (url.includes("moved")) response.writeHead(307, { Location: "/elsewhere" }).end();
-  else if (url.includes("crash") || url === "/metrics")
-    response.writeHead(500).end(JSON.stringify(headers));
+  else if (url === "/metrics") response.end("the app's own metrics");
+  else if (/^\/busy.*(?:tenants|ready)$/.test(url)) response.writeHead(429).end();
+  else if (url.includes("crash")) response.writeHead(500).end(JSON.stringify(headers));
   else {
     const own = { "Kv-Request-Id": "1", "Content-Type": "application/json" };
     const body = {
@@ -135,7 +138,7 @@ describe("the console's server", () => {
     expect,
   }) => {
     await get("/target", signedIn);
-    expect(JSON.parse((await get("/alerts", signedIn)).body)).toEqual([{ ...ALERT, groups: [] }]);
+    expect(JSON.parse((await get("/alerts", signedIn)).body)).toEqual([ALERT]);
     expect(received.map(({ url, headers }) => [url, headers.authorization])).toEqual([
       ["/health/ready", undefined],
       ["/metrics", undefined],
@@ -148,6 +151,14 @@ describe("the console's server", () => {
       expect(body, path).not.toContain(key);
       expect(headers["content-security-policy"]).toContain("frame-ancestors 'none'");
     }
+  });
+
+  it("takes an error page neither for a missing scope nor for missing monitoring", async ({
+    expect,
+  }) => {
+    const target = { url: `${url}/busy`, key, patterns: [], mount: null };
+    await expect(findTenantAccess(target, undefined)).rejects.toThrow("status 429");
+    await expect(readAlerts(target, undefined)).rejects.toThrow("status 429");
   });
 
   it("does not follow redirects", async ({ expect }) => {

@@ -3,7 +3,7 @@ import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { MAIN_TENANT } from "../../../shared/kernel/tenant-names.ts";
 import type { ConsoleTarget } from "../../../shared/tooling.ts";
 import type { Target } from "../target/find-target.ts";
-import { getFromWorker, TENANTS_PATH } from "./forward.ts";
+import { getFromWorker, TENANTS_PATH, throwIfUnavailable } from "./forward.ts";
 
 export type TenantAccess = Pick<ConsoleTarget, "tenant" | "canSwitchTenants">;
 
@@ -12,7 +12,7 @@ export type TenantAccess = Pick<ConsoleTarget, "tenant" | "canSwitchTenants">;
  * no manifest. The first page of the tenant list reads no store.
  *
  * @param pinned the value of `--tenant`
- * @throws TargetError if the Worker does not respond
+ * @throws TargetError if the Worker is unavailable
  */
 export async function findTenantAccess(
   { url, key, mount }: Target,
@@ -20,6 +20,7 @@ export async function findTenantAccess(
 ): Promise<TenantAccess> {
   const tryTenant = async (tenant?: string) => {
     const response = await getFromWorker(url + TENANTS_PATH, { key, tenant });
+    if (response !== null) throwIfUnavailable(url + TENANTS_PATH, response);
     const { callerTenant } = asRecord(response?.status === 200 ? JSON.parse(response.text) : {});
     return {
       status: response?.status,
