@@ -248,6 +248,8 @@ describe("a device that sleeps in mid-call", () => {
     [BATCH, OWN_KEY, DAY_MS],
     [SCORE, {}, MINUTE_MS],
     [SCORE, OWN_KEY, DAY_MS],
+    ["POST /session-store/sessions", OWN_KEY, MINUTE_MS],
+    ["DELETE /bloom-sstable/stores/{store}", {}, MINUTE_MS],
   ])("retries %s with %j only if the retry ends within %i ms", async ([route, input, limitMs]) => {
     expect((await write([asleep(limitMs - 6_000)], input, route)).error).toBeUndefined();
     const { error, attempts } = await write([asleep(limitMs - 1_000)], input, route);

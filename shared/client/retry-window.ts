@@ -37,12 +37,13 @@ export function needsRetryWindow(request: ApiRequest): boolean {
 }
 
 /**
- * How long a store that is not busy remembers an attempt. Without an idempotency key, as for locks and consumers, a
- * retry does not depend on that.
+ * How long a store that is not busy remembers an attempt. Unlimited where a retry does not depend on that, as for locks
+ * and consumers.
  */
 export function retentionMs({ route, idempotencyKey }: ApiRequest): number {
+  const { forgetsSoon, forgetsWhenBusy, retainsOwnKeys = !forgetsWhenBusy } = retryRules(route);
+  if (forgetsSoon) return MINUTE_MS;
   if (idempotencyKey === undefined) return Number.POSITIVE_INFINITY;
-  const { forgetsWhenBusy, retainsOwnKeys = !forgetsWhenBusy } = retryRules(route);
   const isOwnKey = !`${idempotencyKey}`.startsWith(MINUTE_KEY_PREFIX);
   return isOwnKey && retainsOwnKeys ? CALLER_RESULT_TTL_MS : MINUTE_MS;
 }
