@@ -209,7 +209,7 @@ async function serve(run: AppRun, command: AppCommand, dataDir: string): Promise
       worker = await startSideWorker({ project, env, stopped, log });
     const args = [...command.args];
     if (command.isWrangler) args.push(...examplesArguments(project, env));
-    if (command.isWrangler && args.includes("dev"))
+    if (command.isWrangler && run.words[1] === "dev")
       args.push(...(await reserveWranglerPorts(project, args)));
     throwIfStopped(stopped);
     const servers = workers.filter(({ server }) => server === undefined);

@@ -48,6 +48,6 @@ it("replaces the user's own link only if it leads to no data", () => {
   expect(read(BARE)).toBe("mine");
   rmSync(join(dir, ".wrangler/mine"), { recursive: true });
   write(NPM, "data");
-  linkObjectsFolder(dir);
+  expect(linkObjectsFolder(dir)).toContain("linked to mine");
   expect(read(BARE)).toBe("data");
 });

@@ -38,6 +38,7 @@ function link(root: string): string | null {
     return `Warning: both ${STATE} and ${OBJECTS} have data, so ${RISK} Stop this command, and move one folder away. To keep the objects of npm run dev: mv ${STATE} ${STATE}.old. To keep those of npx wrangler dev: mv ${OBJECTS} ${OBJECTS}.old. To start empty, delete ${STATE} and .local.`;
   if (mustMove && isLink(state))
     return `Warning: ${STATE} links to ${fs.realpathSync(state)}, so ${RISK} Stop this command, and move the contents of that folder into ${OBJECTS}.`;
+  const oldTarget = isLink(state) ? fs.readlinkSync(state) : null;
   // Create the link first, so that nothing is moved on a disk without symbolic links.
   const draft = `${state}.link-${process.pid}`;
   fs.symlinkSync(relative(fs.realpathSync(dirname(state)), objects), draft);
@@ -51,6 +52,8 @@ function link(root: string): string | null {
     fs.unlinkSync(draft);
     throw error;
   }
+  if (oldTarget !== null)
+    return `${STATE} linked to ${oldTarget}, which is missing or has no data. It now links to ${OBJECTS}.`;
   return mustMove
     ? `Moved the Durable Objects from ${STATE} to ${OBJECTS}, beside their databases, and left a link. Deleting .local now resets both.`
     : null;
