@@ -9,12 +9,10 @@ const search = (code: string, at: string, key?: string) => {
     detail: "Rejected.",
     errors: [{ at, message: "" }],
   };
-  return manageTopic(async () => ({ error }), { topic: "t" }).retained({ key });
+  return manageTopic(async () => ({ error }), { topic: "t" }).delayed({ key });
 };
 
 it.for([
-  ["no_such_endpoint", "", undefined, true],
-  ["method_not_allowed", "", undefined, true],
   ["bad_query", "query", "ann", true],
   ["bad_query", "query", undefined, false],
   ["bad_query", "query.limit", "ann", false],

@@ -7,7 +7,7 @@ import type { JsonOf } from "../json-of.ts";
 import { type Dispatch, invoker } from "../methods/invoke.ts";
 import { type IdempotentOptions, splitOptions } from "../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../methods/pages.ts";
-import { explainQueueManagement } from "../older-services.ts";
+import { explainRejectedSearch } from "../older-services.ts";
 
 export interface ManageTopicApi<Payload = unknown> {
   /**
@@ -204,9 +204,7 @@ function toUnixMs(time: RetainedOptions["since"]): number | undefined {
 function explainingOlderService(dispatch: Dispatch): Dispatch {
   return async (route, input) => {
     const result = await dispatch(route, input);
-    const hasKey = input.query?.["key"] !== undefined;
-    return result.error
-      ? { ...result, error: explainQueueManagement(result.error, { hasKey }) }
-      : result;
+    if (!result.error || input.query?.["key"] === undefined) return result;
+    return { ...result, error: explainRejectedSearch(result.error) };
   };
 }

@@ -15,7 +15,8 @@ const LEFTOVER_POLLS_MAX = 3;
 export const STREAM_CHECKS: readonly Check[] = [
   { name: "redelivery and dead letters", run: deadLetters },
   { name: "delayed messages", run: delayedMessages },
-  { name: "pausing, and skipping waits", run: pauseAndSkipWaits },
+  { name: "skipped delay and backoff", run: skipWaits },
+  { name: "paused group", run: pausedGroup },
   { name: "handover between consumers", run: handover },
   { name: "idle consumer", run: idleConsumer },
   { name: "trimming", run: trimming },
@@ -67,15 +68,25 @@ async function delayedMessages(fixture: Fixture): Promise<void> {
 }
 
 /** Uses its own topic, so that a run that is killed during the pause cannot block the other checks. */
-async function pauseAndSkipWaits(fixture: Fixture): Promise<void> {
-  const own = { ...fixture, name: `${fixture.name}-paused` };
-  const { path, topic, group, tagged, receive, ack } = await setUpQueue(own, "paused");
-  const [key, delayMs] = [tagged.tag, 60_000];
+async function pausedGroup(fixture: Fixture): Promise<void> {
+  const name = `${fixture.name}-paused`;
+  // A key without `admin` can neither pause a group nor delete its topic, so find that out before creating one.
+  const probe = { path: { topic: name, group: "smoke" }, body: { paused: false } };
+  if ((await fixture.kv.request(`PUT ${GROUP}/paused`, probe)).error?.code === "missing_scope")
+    return;
+  const { topic, group, tagged, receive, ack } = await setUpQueue({ ...fixture, name }, "paused");
   await group.pause();
-  const delivered = await topic.deliverNow(await topic.send(tagged, { key, delayMs }));
-  expectEqual("result of delivering now", delivered, { applied: true });
+  await topic.send(tagged);
   await receive({ count: 0, waitMs: 0 });
   await group.resume();
+  await ack(await receive());
+}
+
+async function skipWaits(fixture: Fixture): Promise<void> {
+  const { path, topic, group, tagged, receive, ack } = await setUpQueue(fixture, "skipped");
+  const [key, delayMs] = [tagged.tag, 60_000];
+  const delivered = await topic.deliverNow(await topic.send(tagged, { key, delayMs }));
+  expectEqual("result of delivering now", delivered, { applied: true });
   const body = { receipts: await receive(), delayMs };
   await unwrap(fixture.kv.request(`POST ${GROUP}/nack`, { path, body }));
   for await (const message of group.inFlight({ key })) await group.retryNow(message);
