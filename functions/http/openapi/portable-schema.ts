@@ -21,7 +21,11 @@ export function makePortable(schema: Schema): void {
   const { properties = {}, required = [], additionalProperties, items, anyOf, oneOf } = schema;
   // Go would send an unset field as null, which can have another meaning.
   for (const [name, field] of Object.entries(properties)) {
-    if (typeof field === "object" && !required.includes(name) && hasType(field, "null"))
+    if (
+      typeof field === "object" &&
+      !required.includes(name) &&
+      [field, ...(field.anyOf ?? [])].some((option) => hasType(option, "null"))
+    )
       field["x-omitempty"] = true;
     // openapi-generator writes no Python client at all if a field has only this type.
     if (typeof field === "object" && field.type === "null")

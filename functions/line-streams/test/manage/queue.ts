@@ -5,7 +5,7 @@ import { withStoreClock } from "../../../../local/testing/store-clock.ts";
 import type { GroupDefinition } from "../../../../shared/protocols/line-streams/group-config.ts";
 import type { TopicDefinition } from "../../../../shared/protocols/line-streams/topic-config.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
-import { listInFlight } from "../../listings.ts";
+import { type InFlightMessage, listInFlight } from "../../listings.ts";
 import { toDelayedJson } from "../../message-id.ts";
 import { setPaused } from "../../pause.ts";
 import { produce } from "../../produce.ts";
@@ -47,7 +47,7 @@ export async function openQueue(
       expect(await calls.settle(topic, messages.slice(0, 1), nack(delayMs))).toEqual(["ok"]);
       return messages.slice(1);
     },
-    async inFlight(index = 0) {
+    async inFlight(index = 0): Promise<InFlightMessage> {
       const [page] = await readPages(() => listInFlight(fixture.request(), of, { limit: 100 }));
       return page?.[index] ?? expect.unreachable();
     },
