@@ -6,11 +6,15 @@ import { type Files, projectFolder } from "./test/project-folder.ts";
 
 const DB = `import { patterns } from "edge-kv-patterns";
 import "./index";
-export { LockServer } from "edge-kv-patterns/durable-objects";
+export { LockServer, SstableStore } from "edge-kv-patterns/durable-objects";
 const open = (env) => patterns(env).store("users");
 export const users = (env) => open(env);
 export const scores = (env) => patterns(env).leaderboard("scores");
 export const count = (stats) => ({ scores: stats.users });
+const app = new Hono();
+app.use(log).get("/", (c) => users(c.env));
+const TOPIC = "orders";
+export { app, TOPIC };
 export default { users };`;
 const USES_STORE = 'import { users } from "../../site/db"; users(env);';
 
@@ -34,8 +38,9 @@ it.for([
   'import { type Row, users as all } from "../site"; export default { all };',
   'import { people } from "../site"; people(env);',
   'export { default } from "../site/db.ts";',
-  'import * as setup from "../site/setup"; use(setup);',
-  'await import("../site/setup");',
+  'import * as db from "../site/db"; db.users(env).scores;',
+  'const { users } = await import("../site/db"); users(env);',
+  'export { app as default } from "../site";',
   'require("../site/setup");',
   'import "./src/page";',
 ])("finds only the store behind %s", (entry, { expect }) => {
@@ -50,6 +55,7 @@ it.for([
   'import { app } from "../site/setup"; hc<typeof app>("/");',
   'export let app: typeof import("../site/setup");',
   'run(); // import "../site/setup";',
+  'import { TOPIC } from "../site"; log(TOPIC);',
   'import { count } from "../site"; count({});',
   'import { users } from "../site/dist/db"; users(env);',
   'import "../site/missing"; import "site/setup";',
