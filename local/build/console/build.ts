@@ -3,7 +3,7 @@
  * Builds the console and the API reference for `wrangler dev` and `wrangler deploy`, which run this before they read the
  * Worker (`[build]` in `wrangler.toml`). Under a bare `wrangler dev`, it also starts the databases.
  */
-import { mkdir, rm } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { hasDanglingLink, linkObjectsFolder } from "../../cli/dev/bare-wrangler/objects-folder.ts";
 import {
@@ -20,7 +20,7 @@ import {
   WORKER_ONLY_VARIABLE,
 } from "../../stack/supervisor/console-files.ts";
 import { writePrebuiltReference } from "./api-reference.ts";
-import { isServed, recordServer, updateFolder } from "./served-folder.ts";
+import { isServed, recordServer } from "./served-folder.ts";
 
 const command = process.env["WRANGLER_COMMAND"];
 const isDev = command === "dev";
@@ -53,12 +53,11 @@ async function build(): Promise<void> {
   const faultsUrl = isDev
     ? (process.env[FAULTS_VARIABLE] ?? readStack(DATA_DIR)?.faults.url)
     : undefined;
-  const draft = `${dir}.draft-${process.pid}`;
-  try {
-    await buildConsole(ROOT, { dir: draft, isLocal: faultsUrl !== undefined });
-    if (faultsUrl !== undefined) await addFaults(draft, faultsUrl);
-    updateFolder({ dir, draft });
-  } finally {
-    await rm(draft, { recursive: true, force: true });
-  }
+  await buildConsole(ROOT, { dir, isLocal: faultsUrl !== undefined });
+  if (faultsUrl !== undefined) await addFaults(dir, faultsUrl);
+  // Wrangler lists the assets only after its own builds.
+  if (!isDev && isServed(dir))
+    process.stdout.write(
+      "This build replaces the console of the running wrangler dev. Restart that once this command has finished.\n",
+    );
 }

@@ -4,7 +4,6 @@ import {
   appendFileSync,
   cpSync,
   existsSync,
-  readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -136,7 +135,7 @@ it("leaves no process after Ctrl-C or kill -9, and keeps the data", async () => 
   }
 });
 
-it("keeps its console while other Wrangler commands build, and deploys one without faults", async () => {
+it("keeps its console during types and a dry run, and deploys one without faults", async () => {
   const wranglerCommand = (...args: string[]) =>
     node("node_modules/wrangler/bin/wrangler.js", ...args);
   const builtPage = () => readFileSync(join(dataDir, "console/index.html"), "utf8");
@@ -146,15 +145,12 @@ it("keeps its console while other Wrangler commands build, and deploys one witho
   expect(await (await fetch(url)).text()).toContain(runningStack().faults.url);
 
   // The hook, as a real deploy runs it.
-  await node(
+  const { stdout } = await node(
     "--eval",
     'process.env.WRANGLER_COMMAND = "deploy"; import("./local/build/console/build.ts")',
   );
   expect(builtPage()).not.toContain('name="faults"');
-  for (const name of readdirSync(join(dataDir, "console/console")).filter((one) =>
-    one.endsWith(".js"),
-  ))
-    await expect.poll(async () => (await fetch(`${url}/console/${name}`)).status, SLOW).toBe(200);
+  expect(stdout).toContain("Restart that");
 });
 
 it("starts empty after .local is deleted", async () => {
