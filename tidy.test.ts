@@ -11,9 +11,9 @@ import {
   perFile,
   type Rule,
   type SourceFile,
-} from "./local/testing/house-rules.ts";
-import { fragmentProblems } from "./local/testing/lua-fragments.ts";
-import { slowExpressions } from "./local/testing/slow-expressions.ts";
+} from "./local/testing/rules/house-rules.ts";
+import { fragmentProblems } from "./local/testing/rules/lua-fragments.ts";
+import { slowExpressions } from "./local/testing/rules/slow-expressions.ts";
 import { PATTERNS } from "./shared/patterns.ts";
 
 const PATTERN_IDS: readonly string[] = PATTERNS.map(({ id }) => id);
@@ -76,7 +76,7 @@ const RULES: readonly Rule[] = [
       (path) =>
         isCode(path) &&
         !isTest(path) &&
-        path !== "shared/client/platform.ts" &&
+        path !== "shared/client/platform/platform.ts" &&
         (path.startsWith("shared/") ||
           PATTERN_IDS.some((id) => path.startsWith(`functions/${id}/`))),
       // Docstrings are exempt, because their examples show what to pass in.
@@ -95,7 +95,11 @@ const RULES: readonly Rule[] = [
         !["library", "monitoring", "console"].includes(patternOf(path) ?? "library"),
       ({ path, text }) => {
         const others = PATTERN_IDS.filter((id) => id !== patternOf(path));
-        return others.find((id) => new RegExp(`from "[^"]*/${id}/`).test(text)) ?? null;
+        // The client's folders hold only the methods, which bundle none of a pattern's endpoints.
+        return (
+          others.find((id) => new RegExp(`from "[^"]*(?<!client/patterns)/${id}/`).test(text)) ??
+          null
+        );
       },
     ),
     example: [

@@ -5,10 +5,10 @@ import { cloudflareTest } from "@cloudflare/vitest-plugin";
 import { defineConfig, type Plugin } from "vitest/config";
 import { useInstalledPackage } from "./local/build/test/use-installed-package.ts";
 import { certificateEnv } from "./local/stack/dependencies/ca-certificates.ts";
-import { withSubsetChecks } from "./local/testing/lua-subset.ts";
-import { REQUIREMENTS } from "./local/testing/requirements.ts";
+import { withSubsetChecks } from "./local/testing/rules/lua-subset.ts";
 import { EXHAUSTIVE_FILES, EXHAUSTIVE_TAG } from "./local/testing/runner/exhaustive.ts";
 import { RACE_TAG } from "./local/testing/runner/races.ts";
+import { REQUIREMENTS } from "./local/testing/runner/requirements.ts";
 
 // Every process that the tests start inherits this.
 Object.assign(process.env, certificateEnv());
@@ -64,7 +64,7 @@ const END_TO_END = [
   "loadtest/scenarios/hot-key/measure.test.ts",
   "loadtest/torture/run-torture.test.ts",
   "local/cli/{start,costs/main,dev/bare-wrangler/wrangler-dev,exec/exec,smoke/smoke}.test.ts",
-  "local/testing/{readme-examples,runner/rerun,worker-config}.test.ts",
+  "local/testing/{pages/readme-examples,runner/rerun,runner/worker-config}.test.ts",
   "local/testing/released/{current-names,stored-data}.test.ts",
   "local/stack/{neon,redis}-http/cli.test.ts",
   "local/cli/backup/{export-import,full-backup}.test.ts",
@@ -90,7 +90,7 @@ const COMMON = {
     { name: EXHAUSTIVE_TAG },
     { name: RACE_TAG },
   ],
-  setupFiles: ["./local/testing/property-seed.ts", "./local/testing/log-scopes.ts"],
+  setupFiles: ["./local/testing/runner/property-seed.ts", "./local/testing/runner/log-scopes.ts"],
 };
 
 /**
@@ -115,7 +115,7 @@ const WITH_WORKER = {
   isolate: false,
 };
 
-const OWN_STORES = { globalSetup: ["./local/testing/global-setup.ts"] };
+const OWN_STORES = { globalSetup: ["./local/testing/runner/global-setup.ts"] };
 
 const inWorkerd = () =>
   cloudflareTest(({ inject }) => ({
@@ -146,7 +146,10 @@ export default defineConfig({
     maxWorkers: Math.max(4, availableParallelism()),
     // Vitest's performance hints look like warnings, and advise against isolating the files that need it.
     experimental: { diagnostics: false },
-    globalSetup: ["./local/testing/global-setup.ts", "./local/testing/hide-runtime-notices.ts"],
+    globalSetup: [
+      "./local/testing/runner/global-setup.ts",
+      "./local/testing/runner/hide-runtime-notices.ts",
+    ],
     // Files share processes, because starting one takes longer than most files do. Store tests are kept apart from
     // simulations, which block the event loop and would make a store look slow.
     projects: [

@@ -1,12 +1,12 @@
 import { dirname, join, matchesGlob, normalize } from "node:path";
-import { headingAnchor } from "../local/testing/heading-anchor.ts";
+import { headingAnchor } from "../local/testing/pages/heading-anchor.ts";
 import {
   describeRules,
   matches,
   perFile,
   type Rule,
   type SourceFile,
-} from "../local/testing/house-rules.ts";
+} from "../local/testing/rules/house-rules.ts";
 
 const isPage = ({ path }: SourceFile) => path.endsWith(".md");
 const isSource = (path: string) => /\.(?:tsx?|lua|sh)$/.test(path);

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { memorySql } from "../local/testing/memory-sql.ts";
+import { memorySql } from "../local/testing/stores/memory-sql.ts";
 import { OperationTable } from "./admin-operations-table.ts";
 
 const operation = (id: string, state: "running" | "done") => ({ id, state, detail: id });

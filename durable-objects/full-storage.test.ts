@@ -1,8 +1,8 @@
 /** Tests Durable Objects at their storage limit in a real workerd, whose experimental API can lower the 1 GB limit. */
 import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it } from "vitest";
-import { bundleSource } from "../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../local/testing/miniflare.ts";
+import { bundleSource } from "../local/testing/processes/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../local/testing/processes/miniflare.ts";
 import { hash32 } from "../shared/kernel/encoding/hash32.ts";
 
 const POLL_OPTIONS = { timeout: 30_000, interval: 50 };

@@ -1,5 +1,5 @@
 import { it } from "vitest";
-import { useTestStores } from "../local/testing/use-test-stores.ts";
+import { useTestStores } from "../local/testing/stores/use-test-stores.ts";
 import { deadlineAfter } from "../shared/kernel/deadline.ts";
 import { STORE_CALLS_IN_FLIGHT_MAX } from "../shared/kernel/store-calls/store-traffic.ts";
 import { objectStores } from "./redis-stores.ts";

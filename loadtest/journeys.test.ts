@@ -2,7 +2,11 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { afterAll, afterEach, assert, beforeAll, describe, it, vi } from "vitest";
-import { freeBases, type StartedStack, startStack } from "../local/testing/started-stack.ts";
+import {
+  freeBases,
+  type StartedStack,
+  startStack,
+} from "../local/testing/processes/started-stack.ts";
 import { useTempDir } from "../local/testing/temp-dir.ts";
 import { PATTERNS, type PatternId } from "../shared/patterns.ts";
 import { replaceOrThrow } from "../shared/testing/program-edits.ts";

@@ -5,7 +5,7 @@ import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, assert, describe, it, onTestFinished, vi } from "vitest";
 import { ROOT, TOOLS_DIR } from "../local/command-support/install-location.ts";
-import { freeBases } from "../local/testing/started-stack.ts";
+import { freeBases } from "../local/testing/processes/started-stack.ts";
 import type { LabOptions } from "./plan/options.ts";
 import type { JourneyMeta } from "./protocol/journey-meta.ts";
 import { Journal } from "./run-file/journal.ts";

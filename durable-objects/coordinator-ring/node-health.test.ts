@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { memorySql } from "../../local/testing/memory-sql.ts";
+import { memorySql } from "../../local/testing/stores/memory-sql.ts";
 import { nodeKeys } from "../../shared/protocols/coordinator-ring/redis/node-keys.ts";
 import { redisMaintenance } from "../../shared/protocols/coordinator-ring/redis/redis-maintenance.ts";
 import { NodeHealthMonitor } from "./node-health.ts";

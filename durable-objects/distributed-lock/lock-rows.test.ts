@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { memorySql } from "../../local/testing/memory-sql.ts";
+import { memorySql } from "../../local/testing/stores/memory-sql.ts";
 import {
   ENDED_LEASE_RETENTION_MS,
   LOCKS_MAX,

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { memorySql } from "../../local/testing/memory-sql.ts";
+import { memorySql } from "../../local/testing/stores/memory-sql.ts";
 import { seededRandom } from "../../shared/kernel/seeded-random.ts";
 import type { Sql } from "../sql.ts";
 import { RowCount } from "./row-count.ts";

@@ -10,7 +10,7 @@ import {
 } from "../../functions/line-streams/test/calls.ts";
 import { createFixture, type Fixture } from "../../functions/line-streams/test/fixture.ts";
 import { spyOnLog } from "../../local/testing/spy-on-log.ts";
-import { withStoreClock } from "../../local/testing/store-clock.ts";
+import { withStoreClock } from "../../local/testing/stores/store-clock.ts";
 import { warnIfStranded } from "./abandoned-groups.ts";
 import { type MaintenanceResult, maintainTopic } from "./topic-maintenance.ts";
 

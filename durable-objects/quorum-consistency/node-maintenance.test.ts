@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { memorySql } from "../../local/testing/memory-sql.ts";
+import { memorySql } from "../../local/testing/stores/memory-sql.ts";
 import { stripeOf } from "../../shared/protocols/quorum-consistency/node-interface.ts";
 import { handOff } from "../../shared/protocols/quorum-consistency/repair.ts";
 import { Cluster, FIRST_EPOCH } from "../../shared/protocols/quorum-consistency/test/cluster.ts";

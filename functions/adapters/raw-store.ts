@@ -4,15 +4,19 @@
  * would not preserve.
  */
 import type { Pages } from "../../shared/client/methods/pages.ts";
-import { type Store, WITH_CODEC } from "../../shared/client/patterns/bloom-sstable.ts";
-import type { Entry, KeyOptions } from "../../shared/client/patterns/key-value.ts";
-import type { ListEntry, ListOptions, ListPage } from "../../shared/client/patterns/many-keys.ts";
+import { type Store, WITH_CODEC } from "../../shared/client/patterns/bloom-sstable/methods.ts";
+import type {
+  ListEntry,
+  ListOptions,
+  ListPage,
+} from "../../shared/client/patterns/key-value/many-keys.ts";
+import type { Entry, KeyOptions } from "../../shared/client/patterns/key-value/methods.ts";
 import {
   BYTES_TYPE,
   type Codec,
   type Content,
   copyBytes,
-} from "../../shared/client/patterns/value-codec.ts";
+} from "../../shared/client/patterns/key-value/value-codec.ts";
 import { asRecord } from "../../shared/kernel/as-record.ts";
 
 /** A `kv.store(name)` with any type of values. */

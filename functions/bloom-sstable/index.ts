@@ -1,4 +1,4 @@
-import { bloomSstableApi } from "../../shared/client/patterns/bloom-sstable.ts";
+import { bloomSstableApi } from "../../shared/client/patterns/bloom-sstable/methods.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { bloomSstableRoutes } from "./http/routes.ts";

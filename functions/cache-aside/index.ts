@@ -1,4 +1,4 @@
-import { cacheAsideApi } from "../../shared/client/patterns/cache-aside.ts";
+import { cacheAsideApi } from "../../shared/client/patterns/cache-aside/methods.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { cacheAsideRoutes, itemTenants } from "./http/routes.ts";

@@ -1,4 +1,4 @@
-import { coordinatorRingApi } from "../../shared/client/patterns/replicated-keys.ts";
+import { coordinatorRingApi } from "../../shared/client/patterns/key-value/replicated-keys.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { coordinatorRingRoutes } from "./http/routes.ts";

@@ -1,4 +1,4 @@
-import { distributedLockApi } from "../../shared/client/patterns/distributed-lock.ts";
+import { distributedLockApi } from "../../shared/client/patterns/distributed-lock/methods.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { distributedLockRoutes } from "./http/routes.ts";

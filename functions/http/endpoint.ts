@@ -5,7 +5,7 @@
  */
 
 import type * as z from "zod";
-import type { CarriedDefinition } from "../../shared/client/request.ts";
+import type { CarriedDefinition } from "../../shared/client/call/request.ts";
 import type { Scope } from "../../shared/config/scopes-and-tenants.ts";
 import { once } from "../../shared/kernel/once.ts";
 import type { Deps } from "../runtime/deps.ts";

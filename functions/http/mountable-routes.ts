@@ -5,7 +5,7 @@
  */
 import { type Context, Hono, type HonoRequest } from "hono";
 import { basePath, routePath } from "hono/route";
-import type { Service } from "../../shared/client/call.ts";
+import type { Service } from "../../shared/client/call/call.ts";
 import { honoEnv } from "../runtime/assert-env.ts";
 import { depsFor } from "../runtime/deps.ts";
 import type { TenantSource } from "../runtime/tenant-source.ts";

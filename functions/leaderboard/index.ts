@@ -1,4 +1,4 @@
-import { leaderboardApi } from "../../shared/client/patterns/leaderboard.ts";
+import { leaderboardApi } from "../../shared/client/patterns/leaderboard/methods.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { leaderboardRoutes } from "./http/routes.ts";

@@ -4,9 +4,9 @@
  * both directions, so that a caller gets what it would get over HTTP, and shares no object with a cache.
  */
 
-import { onAbort } from "../../shared/client/abortable.ts";
-import type { ApiRequest } from "../../shared/client/request.ts";
-import type { ApiResult, ResponseLike } from "../../shared/client/response.ts";
+import type { ApiRequest } from "../../shared/client/call/request.ts";
+import type { ApiResult, ResponseLike } from "../../shared/client/call/response.ts";
+import { onAbort } from "../../shared/client/platform/abortable.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Endpoint, IncomingBody, IncomingCall } from "../http/endpoint.ts";
 import { neededNoStore } from "../http/metrics/own-calls.ts";

@@ -4,9 +4,9 @@
  * streams. Unlike the methods, it therefore goes through the pattern's HTTP routes, which run in this isolate.
  */
 import { type ExecutionContext, Hono } from "hono";
-import type { Fetch } from "../../shared/client/abortable.ts";
-import { call, type Service } from "../../shared/client/call.ts";
+import { call, type Service } from "../../shared/client/call/call.ts";
 import type { Dispatch } from "../../shared/client/methods/invoke.ts";
+import type { Fetch } from "../../shared/client/platform/abortable.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { ownRequests } from "../http/metrics/own-calls.ts";

@@ -8,8 +8,9 @@
  * 2. Sharing never shortens a pause, and lengthens it by at most half of the call's spare time.
  * 3. An abort ends only its own call's pause. The last call to leave cancels the timer.
  */
-import { onAbort } from "../../shared/client/abortable.ts";
-import type { RetryPause } from "../../shared/client/call.ts";
+
+import type { RetryPause } from "../../shared/client/call/call.ts";
+import { onAbort } from "../../shared/client/platform/abortable.ts";
 import { shareInTick } from "../../shared/kernel/batching/share-in-tick.ts";
 import { after, type Timer } from "../../shared/kernel/time.ts";
 

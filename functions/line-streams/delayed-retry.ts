@@ -7,7 +7,7 @@
  * delays, and it does not request a different due time.
  */
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
-import type { MessagePosition } from "./message-id.ts";
+import type { MessagePosition } from "./identifiers/message-id.ts";
 
 /**
  * How much longer than the original delay a retry's recomputed delay may be. It is normally shorter, but the clocks of

@@ -1,4 +1,4 @@
-import { lineStreamsApi } from "../../shared/client/patterns/line-streams.ts";
+import { lineStreamsApi } from "../../shared/client/patterns/line-streams/methods.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { lineStreamsRoutes } from "./http/routes.ts";

@@ -19,7 +19,7 @@ import {
 } from "./context.ts";
 import { decodeConsumer, encodeConsumer } from "./identifiers/consumer-name.ts";
 import { type Cursor, encodeCursor, isCursorOf } from "./identifiers/cursor.ts";
-import type { MessagePosition } from "./message-id.ts";
+import type { MessagePosition } from "./identifiers/message-id.ts";
 import pendingSource from "./redis/pending.lua";
 import { toRows } from "./redis/reply-rows.ts";
 

@@ -51,7 +51,7 @@ import {
   scheduleMaintenance,
 } from "./context.ts";
 import { fingerprintMessages, isDelayed, isRetryOf, type NewMessage } from "./delayed-retry.ts";
-import { type MessagePosition, parseProducedAt } from "./message-id.ts";
+import { type MessagePosition, parseProducedAt } from "./identifiers/message-id.ts";
 import {
   type AppendResult,
   type CancelResult,

@@ -1,4 +1,4 @@
-import { quorumConsistencyApi } from "../../shared/client/patterns/replicated-keys.ts";
+import { quorumConsistencyApi } from "../../shared/client/patterns/key-value/replicated-keys.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { quorumConsistencyRoutes } from "./http/routes.ts";

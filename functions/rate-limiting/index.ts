@@ -3,7 +3,7 @@
  * The limiter for your own Hono app: a middleware, and the routes of the service.
  */
 
-import { rateLimitingApi } from "../../shared/client/patterns/rate-limiting.ts";
+import { rateLimitingApi } from "../../shared/client/patterns/rate-limiting/methods.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { routesWithProtected } from "./http/protected-demo-route.ts";

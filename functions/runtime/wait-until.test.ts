@@ -1,6 +1,6 @@
 import { build } from "esbuild";
 import { it } from "vitest";
-import { moduleWorker, startMiniflare } from "../../local/testing/miniflare.ts";
+import { moduleWorker, startMiniflare } from "../../local/testing/processes/miniflare.ts";
 
 const WORKER = `
 import { waitUntil } from "cloudflare:workers";

@@ -11,7 +11,7 @@
  * `process` makes a Worker load Node's modules in the middle of a request.
  */
 
-import { builtinModule } from "../../shared/client/builtin-module.ts";
+import { builtinModule } from "../../shared/client/platform/builtin-module.ts";
 import { registeredRuntime } from "../../shared/config/exported-objects.ts";
 import type { SpanSource } from "../../shared/kernel/batching/current-request.ts";
 import { shareInTick } from "../../shared/kernel/batching/share-in-tick.ts";

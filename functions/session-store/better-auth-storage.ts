@@ -2,8 +2,8 @@
  * @module
  * Lets better-auth store its sessions, one-time tokens and rate limits in one of the key-value patterns.
  */
-import type { Store } from "../../shared/client/patterns/bloom-sstable.ts";
-import type { Values } from "../../shared/client/patterns/key-value.ts";
+import type { Store } from "../../shared/client/patterns/bloom-sstable/methods.ts";
+import type { Values } from "../../shared/client/patterns/key-value/methods.ts";
 import { asRecord } from "../../shared/kernel/as-record.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import type { Clock } from "../../shared/kernel/time.ts";

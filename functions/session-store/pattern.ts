@@ -2,7 +2,7 @@
  * @module
  * Separate from `index.ts`, so that `patterns` can import it without loading `signIn`, which patches Hono.
  */
-import { sessionStoreApi } from "../../shared/client/patterns/session-store.ts";
+import { sessionStoreApi } from "../../shared/client/patterns/session-store/methods.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { sessionStoreRoutes } from "./http/routes.ts";

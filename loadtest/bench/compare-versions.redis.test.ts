@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { inject, it } from "vitest";
-import { copyBundle } from "../../local/testing/prepared-data.ts";
+import { copyBundle } from "../../local/testing/processes/prepared-data.ts";
 import { createTempDir } from "../../local/testing/temp-dir.ts";
 import { resolveVersions } from "./builds.ts";
 import { compareBundles, ROWS } from "./compare-versions.ts";

@@ -1,7 +1,7 @@
 import axe from "axe-core";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, describe, it } from "vitest";
-import { launchBrowser } from "../../local/testing/browser.ts";
+import { launchBrowser } from "../../local/testing/processes/browser.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { buildReport } from "./page.ts";
 

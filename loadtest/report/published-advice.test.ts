@@ -4,7 +4,7 @@ import { assert, describe, it } from "vitest";
 import { dollarsPerMillion } from "../../local/cli/costs/docs-table.ts";
 import { FIXED_PLANS, PRICES } from "../../local/cli/costs/prices.ts";
 import { readRecordedCounts } from "../../local/cli/costs/recorded-counts.ts";
-import { readRepositoryFile } from "../../local/testing/repository-files.ts";
+import { readRepositoryFile } from "../../local/testing/rules/repository-files.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { TIERS } from "../protocol/tiers.ts";
 import { drawConclusions } from "../recommendations/conclusions.ts";

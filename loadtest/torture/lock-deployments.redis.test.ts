@@ -1,5 +1,5 @@
 import { describe, inject, it, onTestFinished } from "vitest";
-import { API_KEY, startDeployments } from "../../local/testing/lock-deployments.ts";
+import { API_KEY, startDeployments } from "../../local/testing/processes/lock-deployments.ts";
 import { runLockTraffic } from "./clients/lock-traffic.ts";
 import { Tally } from "./run-totals.ts";
 

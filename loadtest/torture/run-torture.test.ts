@@ -2,9 +2,13 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, it } from "vitest";
-import { prepareDataDir } from "../../local/testing/prepared-data.ts";
-import { callControl } from "../../local/testing/stack-calls.ts";
-import { freeBases, type StartedStack, startStack } from "../../local/testing/started-stack.ts";
+import { prepareDataDir } from "../../local/testing/processes/prepared-data.ts";
+import { callControl } from "../../local/testing/processes/stack-calls.ts";
+import {
+  freeBases,
+  type StartedStack,
+  startStack,
+} from "../../local/testing/processes/started-stack.ts";
 import { useTempDir } from "../../local/testing/temp-dir.ts";
 import { FAULT_KINDS, type FaultKind, losesData } from "./faults/schedule.ts";
 import { buildReport } from "./report.ts";

@@ -11,32 +11,35 @@ import { declarationsOf } from "./llms-types.ts";
 
 /** Each pattern, with the files in `shared/client` that declare its types. */
 const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly string[]>> = {
-  "rate-limiting": ["patterns/rate-limiting.ts"],
-  "distributed-lock": ["patterns/distributed-lock.ts", "with-lock.ts"],
-  "session-store": ["patterns/session-store.ts"],
-  "line-streams": [
-    "patterns/line-streams.ts",
-    "patterns/manage-topic.ts",
-    "patterns/topic-definition.ts",
-    "consumer/consume.ts",
-    "consumer/message-source.ts",
-    "consumer/poll-loop.ts",
+  "rate-limiting": ["patterns/rate-limiting/methods.ts"],
+  "distributed-lock": [
+    "patterns/distributed-lock/methods.ts",
+    "patterns/distributed-lock/with-lock.ts",
   ],
-  leaderboard: ["patterns/leaderboard.ts"],
-  "cache-aside": ["patterns/cache-aside.ts", "cache/cached.ts"],
+  "session-store": ["patterns/session-store/methods.ts"],
+  "line-streams": [
+    "patterns/line-streams/methods.ts",
+    "patterns/line-streams/manage-topic.ts",
+    "patterns/line-streams/topic-definition.ts",
+    "patterns/line-streams/consume.ts",
+    "patterns/line-streams/message-source.ts",
+    "patterns/line-streams/poll-loop.ts",
+  ],
+  leaderboard: ["patterns/leaderboard/methods.ts"],
+  "cache-aside": ["patterns/cache-aside/methods.ts", "patterns/cache-aside/cached.ts"],
   "coordinator-ring": [
-    "patterns/replicated-keys.ts",
-    "patterns/key-value.ts",
-    "patterns/many-keys.ts",
-    "patterns/watch.ts",
-    "patterns/value-codec.ts",
+    "patterns/key-value/replicated-keys.ts",
+    "patterns/key-value/methods.ts",
+    "patterns/key-value/many-keys.ts",
+    "patterns/key-value/watch.ts",
+    "patterns/key-value/value-codec.ts",
   ],
   "quorum-consistency": [],
   "sharding-replica": [],
   "bloom-sstable": [
-    "patterns/bloom-sstable.ts",
-    "patterns/clear-keys.ts",
-    "patterns/destroy-store.ts",
+    "patterns/bloom-sstable/methods.ts",
+    "patterns/bloom-sstable/clear-keys.ts",
+    "patterns/bloom-sstable/destroy-store.ts",
   ],
 };
 
@@ -50,12 +53,12 @@ const ENTRY_POINTS: Readonly<Record<string, readonly [roots: RegExp, ...files: s
   "session-store": [
     /^(?:session|signInOrThrow)$/,
     ...[
-      "middleware",
-      "current-session",
+      "middleware/middleware",
+      "middleware/current-session",
       "cart",
       "lifetime-policy",
-      "http/sign-in",
-      "http/sign-in-options",
+      "middleware/sign-in",
+      "middleware/sign-in-options",
     ].map((name) => `functions/session-store/${name}.ts`),
   ],
   consumers: [
@@ -63,7 +66,7 @@ const ENTRY_POINTS: Readonly<Record<string, readonly [roots: RegExp, ...files: s
     "functions/line-streams/consumers/index.ts",
     "functions/line-streams/consumers/registry.ts",
     "shared/config/webhooks.ts",
-    "shared/client/consumer/failure.ts",
+    "shared/client/patterns/line-streams/failure.ts",
   ],
   tooling: [/^tooling$/, "functions/tooling/index.ts"],
   testing: [
@@ -102,7 +105,7 @@ const RULE_SECTIONS = [
 
 const COMMON_FILES = [
   "patterns/create-kv.ts",
-  "call-types.ts",
+  "call/call-types.ts",
   "methods/options.ts",
   "methods/pages.ts",
   "methods/ensure-definition.ts",

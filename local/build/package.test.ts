@@ -19,9 +19,9 @@ import { describe, it, onTestFinished } from "vitest";
 import { DATA_DIR, ROOT } from "../command-support/install-location.ts";
 import { readStack } from "../stack/stack-file.ts";
 import { identify } from "../stack/supervisor/processes/process-identity.ts";
-import { AS_WINDOWS } from "../testing/as-windows.ts";
-import { copyBundle } from "../testing/prepared-data.ts";
-import { freeBases } from "../testing/started-stack.ts";
+import { AS_WINDOWS } from "../testing/processes/as-windows.ts";
+import { copyBundle } from "../testing/processes/prepared-data.ts";
+import { freeBases } from "../testing/processes/started-stack.ts";
 import { machinePathsIn } from "./test/machine-paths.ts";
 import { expectWorkflowPasses } from "./test/workflow.ts";
 

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { expect, it } from "vitest";
-import { AS_WINDOWS } from "../testing/as-windows.ts";
+import { AS_WINDOWS } from "../testing/processes/as-windows.ts";
 import { ROOT } from "./install-location.ts";
 import { readManifest } from "./manifest.ts";
 

@@ -2,7 +2,7 @@
  * @module
  * Measures how many seeds of a simulation detect a deliberately planted bug.
  */
-import { runSeed } from "./run-seed.ts";
+import { runSeed } from "./runner/run-seed.ts";
 
 const { SEEDS } = process.env;
 

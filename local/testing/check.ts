@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { readCommandLine } from "../command-support/command-line.ts";
-import { runSteps, type Step } from "./run-steps.ts";
+import { runSteps, type Step } from "./runner/run-steps.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
 const BIN = join(ROOT, "node_modules", ".bin");

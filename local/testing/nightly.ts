@@ -6,8 +6,8 @@
 import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import { readCommandLine } from "../command-support/command-line.ts";
-import { readRepositoryFile, repositoryPaths } from "./repository-files.ts";
-import { runSteps, type Step } from "./run-steps.ts";
+import { readRepositoryFile, repositoryPaths } from "./rules/repository-files.ts";
+import { runSteps, type Step } from "./runner/run-steps.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
 const VITEST = join(ROOT, "node_modules", "vitest", "vitest.mjs");

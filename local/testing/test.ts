@@ -6,8 +6,8 @@
 import { readCommandLine } from "../command-support/command-line.ts";
 import { ROOT } from "../command-support/install-location.ts";
 import { ensureRedisServer } from "../stack/dependencies/redis-server.ts";
-import { REQUIREMENTS } from "./requirements.ts";
 import { EXHAUSTIVE_TAG } from "./runner/exhaustive.ts";
+import { REQUIREMENTS } from "./runner/requirements.ts";
 import { rerunFailedFiles, withoutShard } from "./runner/rerun.ts";
 import { runVitest } from "./runner/run-vitest.ts";
 import {

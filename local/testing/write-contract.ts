@@ -2,13 +2,13 @@
  * @module
  * Contract tests for the write guarantees that all patterns share. Each pattern runs them with a driver for its most
  * frequent write (`functions/<pattern>/test/writes.redis.test.ts`). The stores are real, and are reached through
- * `faulty-link.ts`.
+ * `faults/faulty-link.ts`.
  */
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import type { Outcome } from "../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
-import { FaultyLink, TIMEOUT_MS } from "./faulty-link.ts";
-import { useBareRedis } from "./use-test-stores.ts";
+import { FaultyLink, TIMEOUT_MS } from "./faults/faulty-link.ts";
+import { useBareRedis } from "./stores/use-test-stores.ts";
 
 export interface WriteDriver {
   /** Sets the pattern up for one test, so that its writes go through `link`. `redis` is the bare store. */

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { spyOnLog } from "../../local/testing/spy-on-log.ts";
-import type { Fetch } from "./abortable.ts";
 import { buildClient } from "./client.ts";
+import type { Fetch } from "./platform/abortable.ts";
 
 const ADDRESS = { url: "http://127.0.0.1:1", key: "key" };
 

@@ -5,19 +5,23 @@
 
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../kernel/name-rule.ts";
 import { warnOnce } from "../kernel/warnings.ts";
-import type { Fetch } from "./abortable.ts";
-import { call } from "./call.ts";
-import type { TypedCall } from "./call-types.ts";
-import { type ConsumeOptions, consume } from "./consumer/consume.ts";
-import type { Work } from "./consumer/poll-loop.ts";
-import type { newHeartbeatThread } from "./heartbeat-thread.ts";
+import { call } from "./call/call.ts";
+import type { TypedCall } from "./call/call-types.ts";
 import { DEADLINE_MS } from "./limits.ts";
 import { dispatcher, requester } from "./methods/invoke.ts";
 import { roundDurations } from "./methods/options.ts";
 import { checkOptions } from "./methods/unknown-options.ts";
 import { createKv, type Kv } from "./patterns/create-kv.ts";
-import { clock, fetch as globalFetch, keepAlive, random, runtime } from "./platform.ts";
-import { type ClientLockOptions, type HeldLock, withLock } from "./with-lock.ts";
+import {
+  type ClientLockOptions,
+  type HeldLock,
+  withLock,
+} from "./patterns/distributed-lock/with-lock.ts";
+import { type ConsumeOptions, consume } from "./patterns/line-streams/consume.ts";
+import type { Work } from "./patterns/line-streams/poll-loop.ts";
+import type { Fetch } from "./platform/abortable.ts";
+import type { newHeartbeatThread } from "./platform/heartbeat-thread.ts";
+import { clock, fetch as globalFetch, keepAlive, random, runtime } from "./platform/platform.ts";
 
 /** The number of attempts is not an option: a call normally makes up to six. `createClient` describes what is retried. */
 export interface ClientOptions {

@@ -3,7 +3,7 @@
  * The typed client of a running service.
  */
 import { buildClient, type Client, type ClientOptions } from "./client.ts";
-import { newHeartbeatThread } from "./heartbeat-thread.ts";
+import { newHeartbeatThread } from "./platform/heartbeat-thread.ts";
 
 export * from "./browser.ts";
 

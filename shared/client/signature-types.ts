@@ -1,16 +1,16 @@
 /** @module Types that appear in the signatures of the methods. A project that emits declarations must be able to name them. */
 
 export type { Bytes, CommonCode, Operations } from "./api.ts";
-export type { AnswerOf, InputOf, TypedCall } from "./call-types.ts";
+export type { AnswerOf, InputOf, TypedCall } from "./call/call-types.ts";
+export type { Route } from "./call/routes.ts";
 export type { Definition } from "./methods/ensure-definition.ts";
-export type { BloomSstableApi, StoresApi } from "./patterns/bloom-sstable.ts";
-export type { CacheAsideApi } from "./patterns/cache-aside.ts";
-export type { ClearApi } from "./patterns/clear-keys.ts";
-export type { DestroyApi } from "./patterns/destroy-store.ts";
-export type { ManageGroupApi, ManageTopicApi } from "./patterns/manage-topic.ts";
-export type { RateLimitingApi } from "./patterns/rate-limiting.ts";
-export type { SessionStoreApi } from "./patterns/session-store.ts";
-export type { Read } from "./patterns/value-codec.ts";
+export type { ClearApi } from "./patterns/bloom-sstable/clear-keys.ts";
+export type { DestroyApi } from "./patterns/bloom-sstable/destroy-store.ts";
+export type { BloomSstableApi, StoresApi } from "./patterns/bloom-sstable/methods.ts";
+export type { CacheAsideApi } from "./patterns/cache-aside/methods.ts";
+export type { ClientLockOptions } from "./patterns/distributed-lock/with-lock.ts";
+export type { Read } from "./patterns/key-value/value-codec.ts";
+export type { ManageGroupApi, ManageTopicApi } from "./patterns/line-streams/manage-topic.ts";
+export type { RateLimitingApi } from "./patterns/rate-limiting/methods.ts";
+export type { SessionStoreApi } from "./patterns/session-store/methods.ts";
 export type { ClientCode } from "./problem.ts";
-export type { Route } from "./routes.ts";
-export type { ClientLockOptions } from "./with-lock.ts";

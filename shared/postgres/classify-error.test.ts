@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
+import { stoppedTime } from "../../local/testing/faults/stopped-time.ts";
 import { spyOnLog } from "../../local/testing/spy-on-log.ts";
-import { stoppedTime } from "../../local/testing/stopped-time.ts";
-import { useTestStores } from "../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../local/testing/stores/use-test-stores.ts";
 import { type Attempts, attemptWrite } from "../kernel/attempts.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
 import { storeTraffic } from "../kernel/store-calls/store-traffic.ts";

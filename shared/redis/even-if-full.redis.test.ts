@@ -1,5 +1,5 @@
 import { afterEach, describe, it } from "vitest";
-import { useBareRedis } from "../../local/testing/use-test-stores.ts";
+import { useBareRedis } from "../../local/testing/stores/use-test-stores.ts";
 import { evenIfFull } from "./even-if-full.ts";
 import type { RedisPort } from "./port.ts";
 import { integer } from "./reply.ts";

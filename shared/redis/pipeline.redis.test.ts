@@ -1,8 +1,8 @@
 import { setImmediate as nextTick } from "node:timers/promises";
 import { afterEach, describe, it, vi } from "vitest";
 import type { FaultSpec } from "../../local/stack/faults/fault.ts";
-import { holdDelays } from "../../local/testing/hold-delays.ts";
-import { useTestStores } from "../../local/testing/use-test-stores.ts";
+import { holdDelays } from "../../local/testing/faults/hold-delays.ts";
+import { useTestStores } from "../../local/testing/stores/use-test-stores.ts";
 import { attemptRead } from "../kernel/attempts.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
 import type { UpstreamError } from "../kernel/errors.ts";

@@ -1,5 +1,5 @@
 import { it } from "vitest";
-import { useTestStores } from "../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../local/testing/stores/use-test-stores.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
 import { storeTraffic } from "../kernel/store-calls/store-traffic.ts";
 import { upstashDatabase } from "./upstash.ts";

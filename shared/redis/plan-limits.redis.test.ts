@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { spyOnLog } from "../../local/testing/spy-on-log.ts";
-import { useTestStores } from "../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../local/testing/stores/use-test-stores.ts";
 import { type Attempts, attemptWrite, type WriteAttempt } from "../kernel/attempts.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
 import { storeTraffic } from "../kernel/store-calls/store-traffic.ts";

@@ -1,7 +1,7 @@
 /** The adapter calls a protected member of the SDK. These tests fail if an upgrade changes how that behaves. */
 import { Redis } from "@upstash/redis/cloudflare";
 import { afterEach, describe, it, vi } from "vitest";
-import { useTestStores } from "../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../local/testing/stores/use-test-stores.ts";
 import { UpstreamError } from "../kernel/errors.ts";
 import { classifyRedisError } from "./classify-error.ts";
 import { restApi } from "./rest-api.ts";

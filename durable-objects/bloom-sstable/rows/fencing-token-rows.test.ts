@@ -1,5 +1,5 @@
 import { it } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { TestStore } from "../test/store.ts";
 
 const under = (number: number) => ({

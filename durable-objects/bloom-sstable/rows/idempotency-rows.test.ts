@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import type { KnownOp } from "../../../shared/protocols/records/write-conditions.ts";
 import { OpRows } from "./idempotency-rows.ts";
 

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { DEFAULT_SIZES } from "../size-settings.ts";
 import { damage } from "../test/filled-store.ts";
 import { TestStore } from "../test/store.ts";

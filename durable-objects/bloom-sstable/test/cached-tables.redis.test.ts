@@ -1,6 +1,6 @@
 import { beforeEach, it, onTestFinished, vi } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { storeTraffic } from "../../../shared/kernel/store-calls/store-traffic.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { Corrupt } from "../corruption.ts";
 import { parseChecksummedText } from "../rows/checksummed-text.ts";
 import { dropDamagedRows } from "../rows/damaged-rows.ts";

@@ -1,5 +1,5 @@
 import { describe, it, vi } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { Corrupt } from "../corruption.ts";
 import type { Sql } from "../rows/sql.ts";

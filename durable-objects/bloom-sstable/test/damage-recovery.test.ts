@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import type { SqlValue } from "../rows/sql.ts";
 import { DEFAULT_SIZES } from "../size-settings.ts";
 import { collectStats } from "../stats.ts";

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { Corrupt } from "../corruption.ts";
 import { decodeSingleCopy, parseChecksummedText } from "../rows/checksummed-text.ts";
 import { damage, listCells } from "./filled-store.ts";

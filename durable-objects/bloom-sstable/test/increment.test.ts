@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { decodeBatchFailure, decodeCounter } from "../write-results.ts";
 import type { BatchIncrement, StoreIncrement } from "../write-types.ts";
 import { TestStore } from "./store.ts";

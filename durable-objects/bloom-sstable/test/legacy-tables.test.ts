@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { describe, it } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import type { Sql } from "../rows/sql.ts";
 import { DEFAULT_SIZES } from "../size-settings.ts";
 import { TestStore } from "./store.ts";

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { LOG_TAIL_BYTES } from "../rows/log-tail.ts";
 import { sizeOfLogRow } from "../rows/wal-row.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";

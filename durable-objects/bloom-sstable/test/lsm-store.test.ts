@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { SizeSettings } from "../size-settings.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";

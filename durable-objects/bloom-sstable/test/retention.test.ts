@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { PROBE_VERSION } from "../../../shared/protocols/records/write-conditions.ts";
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
 import { CALLER_OPS_MAX } from "../write/idempotency-cache.ts";

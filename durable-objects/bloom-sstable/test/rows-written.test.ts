@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { ASSUMPTIONS } from "../../../local/cli/costs/usage.ts";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { TestStore } from "./store.ts";
 
 /** Rows that were inserted, changed or deleted: Cloudflare bills each of them. */

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { After } from "../../../shared/kernel/time.ts";
 import { DEFAULT_SIZES, type SizeSettings } from "../size-settings.ts";

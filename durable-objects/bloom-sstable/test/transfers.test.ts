@@ -5,7 +5,7 @@
  */
 import { describe, it } from "vitest";
 import { findDetectingSeed, RUNS } from "../../../local/testing/bug-detection-rate.ts";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { History } from "../../../shared/histories/history.ts";
 import { checkLinearizable } from "../../../shared/histories/linearizability.ts";
 import type { Model } from "../../../shared/histories/model.ts";

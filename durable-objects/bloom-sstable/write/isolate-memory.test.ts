@@ -1,7 +1,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { describe, it, vi } from "vitest";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { ByteCache } from "../storage/byte-cache.ts";
 import { TestStore } from "../test/store.ts";
 import { ISOLATE_BYTES_MAX, IsolateMemory } from "./isolate-memory.ts";

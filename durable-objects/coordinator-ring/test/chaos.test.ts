@@ -7,7 +7,7 @@
  */
 import { describe, it } from "vitest";
 import { findDetectingSeed, RUNS } from "../../../local/testing/bug-detection-rate.ts";
-import { runSeed } from "../../../local/testing/run-seed.ts";
+import { runSeed } from "../../../local/testing/runner/run-seed.ts";
 import { findReadAfterExpiry, withExpiries } from "../../../shared/histories/expiry.ts";
 import { checkLinearizable } from "../../../shared/histories/linearizability.ts";
 import { registerModel } from "../../../shared/histories/register-model.ts";

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { PARTITIONS } from "../../../shared/protocols/coordinator-ring/partition.ts";

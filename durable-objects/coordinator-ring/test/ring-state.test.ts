@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { newRow } from "../bootstrap.ts";
 import { RingRows } from "../ring-rows.ts";
 import { buildPartitionViews } from "../ring-state.ts";

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { countCommands } from "../../../local/testing/store-costs.ts";
-import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { countCommands } from "../../../local/testing/stores/store-costs.ts";
+import { useBareRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
 import { runStepsOnRedis } from "../redis-node.ts";
 import { TimedSpace } from "./timed-space.ts";

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { useBareRedis, useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { useBareRedis, useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";

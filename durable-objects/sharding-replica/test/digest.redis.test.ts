@@ -1,5 +1,5 @@
 import { it } from "vitest";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { readDigests } from "../redis/migration-scripts.ts";
 

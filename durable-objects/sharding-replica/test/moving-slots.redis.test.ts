@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useBareRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { SLOTS } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { Script } from "../../../shared/redis/port.ts";

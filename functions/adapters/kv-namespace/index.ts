@@ -5,8 +5,11 @@
 
 import { rejectConditions } from "../../../shared/client/methods/unknown-options.ts";
 import { mayBeUnsupported } from "../../../shared/client/older-services.ts";
-import type { ListEntry, ListOptions } from "../../../shared/client/patterns/many-keys.ts";
-import { METADATA_CONTENT_TYPE } from "../../../shared/client/patterns/value-codec.ts";
+import type {
+  ListEntry,
+  ListOptions,
+} from "../../../shared/client/patterns/key-value/many-keys.ts";
+import { METADATA_CONTENT_TYPE } from "../../../shared/client/patterns/key-value/value-codec.ts";
 import { KvError } from "../../../shared/client/problem.ts";
 import { LIMITS } from "../../../shared/limits.ts";
 import {

@@ -7,7 +7,7 @@
 import {
   METADATA_BYTES_MAX,
   METADATA_CONTENT_TYPE,
-} from "../../../shared/client/patterns/value-codec.ts";
+} from "../../../shared/client/patterns/key-value/value-codec.ts";
 import { type RawValue, utf8Bytes, utf8String } from "../raw-store.ts";
 
 const NEWLINE = 0x0a;

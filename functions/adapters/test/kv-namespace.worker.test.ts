@@ -2,7 +2,7 @@ import { env, exports, waitUntil } from "cloudflare:workers";
 import { type OAuthHelpers, OAuthProvider } from "@cloudflare/workers-oauth-provider";
 import { describe, inject, it } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
-import { METADATA_CONTENT_TYPE } from "../../../shared/client/patterns/value-codec.ts";
+import { METADATA_CONTENT_TYPE } from "../../../shared/client/patterns/key-value/value-codec.ts";
 import { toBase64Url } from "../../../shared/kernel/encoding/base64.ts";
 import { patterns } from "../../library/index.ts";
 import { newName } from "../../library/test/transports.ts";

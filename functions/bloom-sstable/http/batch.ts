@@ -7,7 +7,7 @@ import type {
   BatchCheck,
   BatchOperation,
 } from "../../../durable-objects/bloom-sstable/write-types.ts";
-import { checkRepeatedKeys } from "../../../shared/client/patterns/conditions.ts";
+import { checkRepeatedKeys } from "../../../shared/client/patterns/key-value/conditions.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { fromBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import { shortHashAsync } from "../../../shared/kernel/encoding/short-hash.ts";

@@ -5,8 +5,8 @@ import type {
   StoreBatch,
   StoreWritten,
 } from "../../../durable-objects/bloom-sstable/write-types.ts";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { patternsOf } from "../../library/patterns-of.ts";
 import { bloomSstable } from "../index.ts";
 

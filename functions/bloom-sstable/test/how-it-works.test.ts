@@ -5,7 +5,7 @@
 import { it } from "vitest";
 import { bloomFilter } from "../../../durable-objects/bloom-sstable/table/bloom-filter.ts";
 import { TestStore } from "../../../durable-objects/bloom-sstable/test/store.ts";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 
 /** Returns the positions of the bits that these keys set in a filter. */
 const bitsOf = (...keys: string[]) =>

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import {
   startWorkerProcesses,
   type WorkerProcesses,
-} from "../../../local/testing/worker-processes.ts";
+} from "../../../local/testing/processes/worker-processes.ts";
 
 /** For a long run: `KILLS=200 npx vitest run functions/bloom-sstable/test/kills --testTimeout 0` */
 const KILLS = Number(process.env["KILLS"] ?? 3);

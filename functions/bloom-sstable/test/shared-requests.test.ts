@@ -1,7 +1,7 @@
 /** @module Shared calls in a Worker of their own, which has separate requests and stores its tables in R2. */
 import { beforeAll, expect, it } from "vitest";
-import { bundleSource } from "../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/miniflare.ts";
+import { bundleSource } from "../../../local/testing/processes/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/processes/miniflare.ts";
 
 // The Worker and its objects run in one isolate, so they share these variables.
 const APP = `

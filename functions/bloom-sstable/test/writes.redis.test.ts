@@ -7,7 +7,7 @@ import type {
   StoreIncrement,
   StoreWrite,
 } from "../../../durable-objects/bloom-sstable/write-types.ts";
-import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import {
   describeWrites,
   firstWrite,

@@ -1,4 +1,4 @@
-import { awaitTurn } from "../../../shared/client/cache/refresh-queue.ts";
+import { awaitTurn } from "../../../shared/client/patterns/cache-aside/refresh-queue.ts";
 import type { Config } from "../../../shared/config/config.ts";
 import { requestFinder } from "../../../shared/kernel/batching/current-request.ts";
 import { sharedTimers } from "../../../shared/kernel/batching/shared-timers.ts";

@@ -1,4 +1,4 @@
-import { evicting } from "../../../shared/client/cache/local-copies.ts";
+import { evicting } from "../../../shared/client/patterns/cache-aside/local-copies.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { NAME } from "../../../shared/kernel/name-rule.ts";

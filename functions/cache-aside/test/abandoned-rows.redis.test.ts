@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { countPending } from "../outbox.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import { createFixture } from "./fixture.ts";

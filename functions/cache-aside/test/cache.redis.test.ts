@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, inject, it } from "vitest";
-import { withTickingClock } from "../../../local/testing/store-clock.ts";
+import { withTickingClock } from "../../../local/testing/stores/store-clock.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import type { CacheEntry } from "../entry.ts";
 import {

@@ -4,8 +4,8 @@
  * them share those copies.
  */
 import { beforeAll, beforeEach, describe, it, vi } from "vitest";
-import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/stores/store-costs.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import { type PatternsOptions, patternsOf } from "../../library/patterns-of.ts";
 import { cacheAside } from "../index.ts";

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/stores/store-costs.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { invalidateAndCount } from "../redis/cache.ts";
 import { createFixture } from "./fixture.ts";
 

@@ -3,7 +3,7 @@
  * Reads of an item that is invalidated during every load. `slow-loader.redis.test.ts` covers `kv.cached`.
  */
 import { describe, inject, it } from "vitest";
-import { clockedRedis } from "../../../local/testing/store-clock.ts";
+import { clockedRedis } from "../../../local/testing/stores/store-clock.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { fillItem, invalidateItems, leaseItem, releaseItem } from "../redis/cache.ts";
 import { loadKeys } from "../redis/keys.ts";

@@ -1,5 +1,5 @@
 import { describe, it, vi } from "vitest";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { createWholeWorker } from "./whole-worker.ts";
 
 const stores = useTestStores("redis", "postgres");

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { buildOp } from "../../http/request/idempotency-key.ts";
 import { countPending, drainOutbox } from "../outbox.ts";
 import { writeItem } from "../postgres/items.ts";

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { createReadLimit } from "../postgres-read-limit.ts";
 import { createFixture, formatRead } from "./fixture.ts";
 

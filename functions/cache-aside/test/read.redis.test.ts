@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
+import { inTime } from "../../../local/testing/faults/within-deadline.ts";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
-import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { inTime } from "../../../local/testing/within-deadline.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { encodeEntry } from "../entry.ts";
 import { FRESH_MS, REVALIDATE_MS, STALE_IF_ERROR_MS } from "../freshness.ts";
 import { dataKey, type ItemRef, leaseKey } from "../redis/keys.ts";

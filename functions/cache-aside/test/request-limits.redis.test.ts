@@ -5,8 +5,11 @@
  */
 import type { Miniflare } from "miniflare";
 import { beforeAll, beforeEach, describe, expect, inject, it } from "vitest";
-import { bundleSource, withLongFirstAttempt } from "../../../local/testing/bundle-source.ts";
-import { moduleWorker, startMiniflare } from "../../../local/testing/miniflare.ts";
+import {
+  bundleSource,
+  withLongFirstAttempt,
+} from "../../../local/testing/processes/bundle-source.ts";
+import { moduleWorker, startMiniflare } from "../../../local/testing/processes/miniflare.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 
 const APP = `

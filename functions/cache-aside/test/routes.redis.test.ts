@@ -1,7 +1,7 @@
 import { describe, it, onTestFinished, vi } from "vitest";
-import { holdDelays } from "../../../local/testing/hold-delays.ts";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
-import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { holdDelays } from "../../../local/testing/faults/hold-delays.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { cacheAside } from "../index.ts";
 import { GRANT_TTL_MS, LEASE_MS } from "../redis/cache.ts";

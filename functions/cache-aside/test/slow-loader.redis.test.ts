@@ -5,11 +5,11 @@
  */
 import { setImmediate } from "node:timers/promises";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
-import { withTickingClock } from "../../../local/testing/store-clock.ts";
-import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
-import type { CachedOptions } from "../../../shared/client/cache/cached.ts";
+import { withTickingClock } from "../../../local/testing/stores/store-clock.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { createClient } from "../../../shared/client/index.ts";
 import { storedCacheId, storedName } from "../../../shared/client/methods/stored-name.ts";
+import type { CachedOptions } from "../../../shared/client/patterns/cache-aside/cached.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { createApp } from "../../app.ts";

@@ -6,11 +6,14 @@
 import { format } from "node:util";
 import { beforeEach, describe, it, type Mock, vi } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
-import { clockedRedis } from "../../../local/testing/store-clock.ts";
-import { countCommands } from "../../../local/testing/store-costs.ts";
-import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { type CachedOptionsFor, cached } from "../../../shared/client/cache/cached.ts";
+import { clockedRedis } from "../../../local/testing/stores/store-clock.ts";
+import { countCommands } from "../../../local/testing/stores/store-costs.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { createClient, KvError } from "../../../shared/client/index.ts";
+import {
+  type CachedOptionsFor,
+  cached,
+} from "../../../shared/client/patterns/cache-aside/cached.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { createApp } from "../../app.ts";
 import { patternsOf } from "../../library/patterns-of.ts";

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { countPending } from "../outbox.ts";
 import { TOO_MANY_OPS } from "../postgres/items.ts";
 import { createFixture, fillOperationRecords, formatRead } from "./fixture.ts";

@@ -1,6 +1,6 @@
 import { beforeAll, describe, it } from "vitest";
-import { directPostgres } from "../../../local/testing/direct-stores.ts";
-import { useDirectRedis, useStarted } from "../../../local/testing/use-test-stores.ts";
+import { directPostgres } from "../../../local/testing/stores/direct-stores.ts";
+import { useDirectRedis, useStarted } from "../../../local/testing/stores/use-test-stores.ts";
 import { describeWrites, firstWrite } from "../../../local/testing/write-contract.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { sleep } from "../../../shared/kernel/time.ts";

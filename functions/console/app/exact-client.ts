@@ -1,7 +1,7 @@
 /** @module A client that keeps large JSON numbers exact, because users edit what they see and send it back. */
 
+import type { Input } from "../../../shared/client/call/request.ts";
 import { type Client, createClient, type Route } from "../../../shared/client/index.ts";
-import type { Input } from "../../../shared/client/request.ts";
 import { exactData, withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { CONSOLE_HEADER } from "../../../shared/tooling.ts";
 

@@ -3,8 +3,9 @@
  * Cleans up demo data. A closing page may have no time to do so, and a store may be down. So the browser keeps the
  * cleanup requests until they get a response, and the next page sends any that remain.
  */
+
+import type { Input } from "../../../shared/client/call/request.ts";
 import type { Route } from "../../../shared/client/index.ts";
-import type { Input } from "../../../shared/client/request.ts";
 
 export type Deletion = readonly [route: Extract<Route, `DELETE ${string}`>, input: Input];
 type Send = (...deletion: Deletion) => Promise<{ readonly error?: Failure | undefined }>;

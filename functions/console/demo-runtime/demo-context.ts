@@ -4,9 +4,9 @@
  */
 
 import { type ReadonlySignal, signal } from "@preact/signals";
+import type { Input } from "../../../shared/client/call/request.ts";
 import type { Client, Route } from "../../../shared/client/index.ts";
-import { newId } from "../../../shared/client/new-id.ts";
-import type { Input } from "../../../shared/client/request.ts";
+import { newId } from "../../../shared/client/platform/new-id.ts";
 import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import { type AnyCall, createExactClient } from "../app/exact-client.ts";
 import { type Faults, openFaults } from "../stack/faults.ts";

@@ -3,8 +3,8 @@
  * Records a panel's recent requests, and formats them as curl commands and client code.
  */
 import { type ReadonlySignal, signal } from "@preact/signals";
+import { buildRequest, type Input } from "../../../shared/client/call/request.ts";
 import type { Route, TypedCall } from "../../../shared/client/index.ts";
-import { buildRequest, type Input } from "../../../shared/client/request.ts";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 
 export interface LoggedRequest {

@@ -3,11 +3,11 @@ import { createHash, randomUUID } from "node:crypto";
 import type { Page } from "playwright-core";
 import { onTestFinished } from "vitest";
 import { startConsole } from "../../../local/cli/console/server.ts";
-import { launchBrowser } from "../../../local/testing/browser.ts";
-import { bundleSource } from "../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/miniflare.ts";
-import type { TestRedis } from "../../../local/testing/stores.ts";
-import { useStarted } from "../../../local/testing/use-test-stores.ts";
+import { launchBrowser } from "../../../local/testing/processes/browser.ts";
+import { bundleSource } from "../../../local/testing/processes/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/processes/miniflare.ts";
+import type { TestRedis } from "../../../local/testing/stores/stores.ts";
+import { useStarted } from "../../../local/testing/stores/use-test-stores.ts";
 import { createClient } from "../../../shared/client/index.ts";
 import { WAIT_MS } from "./in-browser.ts";
 

@@ -2,7 +2,7 @@
 import type { Page } from "playwright-core";
 import { describe, it, onTestFinished } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
-import { METADATA_CONTENT_TYPE } from "../../../shared/client/patterns/value-codec.ts";
+import { METADATA_CONTENT_TYPE } from "../../../shared/client/patterns/key-value/value-codec.ts";
 import { kvNamespace } from "../../adapters/kv-namespace/index.ts";
 import storeDriver from "../../adapters/unstorage/index.ts";
 import { unwrap } from "../view/unwrap.ts";

@@ -3,8 +3,12 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import type { Browser, BrowserContext, Page } from "playwright-core";
 import { afterAll, beforeAll } from "vitest";
-import { launchBrowser } from "../../../local/testing/browser.ts";
-import { freeBases, type StartedStack, startStack } from "../../../local/testing/started-stack.ts";
+import { launchBrowser } from "../../../local/testing/processes/browser.ts";
+import {
+  freeBases,
+  type StartedStack,
+  startStack,
+} from "../../../local/testing/processes/started-stack.ts";
 import { useTempDir } from "../../../local/testing/temp-dir.ts";
 
 /** This only detects a hang. On a busy machine, a demo that redraws after each request can take over half a minute. */

@@ -1,7 +1,7 @@
 /** @module Finding, delivering, retrying, canceling and pausing jobs in a real browser. */
 import type { Locator, Page } from "playwright-core";
 import { describe, expect, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { unwrap } from "../view/unwrap.ts";
 import { useAppConsole } from "./app-console.ts";
 import { command, dismissErrorDialog, press } from "./data-steps.ts";

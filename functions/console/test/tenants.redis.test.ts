@@ -1,7 +1,7 @@
 /** @module Tenants and alerts on the page of the `console` command, in a real browser. */
 import type { Page, Route } from "playwright-core";
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { useAppConsole } from "./app-console.ts";
 import { press } from "./data-steps.ts";
 import { violations, WAIT_MS } from "./in-browser.ts";

@@ -1,6 +1,6 @@
 /** @module Opens every section of the console on healthy apps that lack a database, a secret or a Durable Object. */
 import { describe, expect, it, vi } from "vitest";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { useAppConsole } from "./app-console.ts";
 import { WAIT_MS } from "./in-browser.ts";

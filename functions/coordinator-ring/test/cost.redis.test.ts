@@ -1,8 +1,8 @@
 import { beforeAll, describe, it } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { countCommands } from "../../../local/testing/store-costs.ts";
-import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { countCommands } from "../../../local/testing/stores/store-costs.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { RingFixture, type RingWorker } from "./fixture.ts";
 
 const { redis: server, direct: counter } = useTestStores("redis");

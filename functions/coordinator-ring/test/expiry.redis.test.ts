@@ -1,7 +1,7 @@
 import { beforeAll, describe, it } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
 import { placeOf, RingFixture, type RingWorker } from "./fixture.ts";
 

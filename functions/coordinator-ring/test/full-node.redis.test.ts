@@ -1,8 +1,8 @@
 import { afterEach, describe, it } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
-import { rejectingOnlyWrites } from "../../../local/testing/direct-stores.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
+import { rejectingOnlyWrites } from "../../../local/testing/stores/direct-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useBareRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { RingFixture } from "./fixture.ts";
 

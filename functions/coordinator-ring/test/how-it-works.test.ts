@@ -3,7 +3,7 @@
  * Plays through the example under "How it works" in `../README.md`, with the same steps and values.
  */
 import { it, vi } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { assign } from "../../../shared/protocols/coordinator-ring/assignment.ts";
 import { indexMember } from "../../../shared/protocols/coordinator-ring/partition.ts";
 import { placeOf } from "./fixture.ts";

@@ -1,5 +1,5 @@
 import { beforeEach, describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { InMemoryRing, NODES } from "./in-memory-ring.ts";
 
 const HOUR_MS = 3_600_000;

@@ -1,5 +1,5 @@
 import { beforeEach, describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
 import { InMemoryRing, type Isolate, NODES } from "./in-memory-ring.ts";
 

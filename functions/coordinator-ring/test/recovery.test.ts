@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { RUNS } from "../../../local/testing/bug-detection-rate.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { compareBallots } from "../../../shared/protocols/coordinator-ring/ballot.ts";

@@ -1,7 +1,7 @@
 import { beforeEach, describe, it } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { placeOf, RingFixture, type RingWorker } from "./fixture.ts";
 
 const redis = useDirectRedis();

@@ -1,7 +1,7 @@
 import { beforeEach, describe, it, vi } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { nodesOf } from "../../../shared/protocols/coordinator-ring/configuration.ts";
 import { LINEAGE_LENGTH_MAX } from "../../../shared/protocols/coordinator-ring/lineage.ts";
 import { text } from "../../../shared/redis/reply.ts";

@@ -1,7 +1,7 @@
 import { beforeEach, describe, it, vi } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
 import type { Sql } from "../../../durable-objects/sql.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { LINEAGE_LENGTH_MAX } from "../../../shared/protocols/coordinator-ring/lineage.ts";

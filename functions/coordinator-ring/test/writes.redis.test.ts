@@ -1,5 +1,5 @@
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { describeWrites, firstWrite } from "../../../local/testing/write-contract.ts";
 import { RingFixture } from "./fixture.ts";
 

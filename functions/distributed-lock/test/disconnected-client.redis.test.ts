@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it, vi } from "vitest";
-import { bundleSource } from "../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/miniflare.ts";
+import { bundleSource } from "../../../local/testing/processes/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/processes/miniflare.ts";
 
 const KEY = "key";
 const HEADERS = {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { validityMs } from "../../../durable-objects/distributed-lock/lease.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { forceRelease, readState } from "../lock-calls.ts";
 import { NODES } from "./simulated-space.ts";
 import { createScenarioRunner, type Space, TTL_MS } from "./space-fixture.ts";

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { NODES, STORE_MODES } from "./simulated-space.ts";
 import { createScenarioRunner, SPACE, type Space, TTL_MS } from "./space-fixture.ts";
 

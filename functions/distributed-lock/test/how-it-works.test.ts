@@ -3,7 +3,7 @@
  * Plays through the example under "How it works" in `../README.md`, with the same steps and values.
  */
 import { assert, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { evaluateWrite, type KnownOp } from "../../../shared/protocols/records/write-conditions.ts";
 import { STORE_MODES } from "./simulated-space.ts";
 import { newSpace } from "./space-fixture.ts";

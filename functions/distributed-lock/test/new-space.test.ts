@@ -1,6 +1,6 @@
 /** @module What "Change spaces" in `../README.md` relies on. */
 import { it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { STORE_MODES } from "./simulated-space.ts";
 import { newSpace } from "./space-fixture.ts";
 

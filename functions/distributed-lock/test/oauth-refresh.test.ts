@@ -3,9 +3,9 @@ import { readFileSync } from "node:fs";
 import { transform } from "esbuild";
 import { type Miniflare, type Request, Response } from "miniflare";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
-import { bundleSource } from "../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/miniflare.ts";
-import { parseExamples } from "../../../local/testing/page-examples.ts";
+import { parseExamples } from "../../../local/testing/pages/page-examples.ts";
+import { bundleSource } from "../../../local/testing/processes/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/processes/miniflare.ts";
 
 const PARALLEL_REQUESTS = 6;
 const CLIENT = { client_id: "app", client_secret: "secret" };

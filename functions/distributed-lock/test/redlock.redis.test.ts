@@ -3,8 +3,8 @@ import Redlock from "redlock";
 import { beforeAll, describe, it } from "vitest";
 import type { LockSpace } from "../../../durable-objects/distributed-lock/lock-space.ts";
 import type { AcquireRequest } from "../../../durable-objects/distributed-lock/queue/lock-queue.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useBareRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
 import { createRedisSpace } from "./redis-space.ts";
 

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { QUEUE_POSITION_TTL_MS } from "../../../shared/protocols/distributed-lock/limits.ts";
 import { STORE_MODES } from "./simulated-space.ts";
 import { createScenarioRunner, type Space } from "./space-fixture.ts";

@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
 import { findDetectingSeed } from "../../../local/testing/bug-detection-rate.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { runSeed } from "../../../local/testing/run-seed.ts";
+import { runSeed } from "../../../local/testing/runner/run-seed.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import type { LockServerStub } from "../lock-calls.ts";
 import { simulatedRun } from "./simulated-run.ts";
 import { type SimulatedSpaceOptions, STORE_MODES, type StoreMode } from "./simulated-space.ts";

@@ -1,5 +1,5 @@
 import { describe, it, vi } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { failure } from "../../../shared/kernel/test/manual-clock.ts";
 import { acquire } from "../lock-calls.ts";
 import { NODES, STORE_MODES } from "./simulated-space.ts";

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import {
   startWorkerProcesses,
   type WorkerProcesses,
-} from "../../../local/testing/worker-processes.ts";
+} from "../../../local/testing/processes/worker-processes.ts";
 
 let workers: WorkerProcesses;
 

@@ -1,6 +1,6 @@
 import { Redis } from "@upstash/redis";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
-import { API_KEY, startDeployments } from "../../../local/testing/lock-deployments.ts";
+import { API_KEY, startDeployments } from "../../../local/testing/processes/lock-deployments.ts";
 
 let deployments: Awaited<ReturnType<typeof startDeployments>>;
 

@@ -2,9 +2,9 @@
 import { readFileSync } from "node:fs";
 import { transform } from "esbuild";
 import { expect, it, onTestFinished } from "vitest";
-import { bundleSource } from "../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/miniflare.ts";
-import { parseExamples } from "../../../local/testing/page-examples.ts";
+import { parseExamples } from "../../../local/testing/pages/page-examples.ts";
+import { bundleSource } from "../../../local/testing/processes/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/processes/miniflare.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 
 /**

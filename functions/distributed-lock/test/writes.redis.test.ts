@@ -1,6 +1,6 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { expect } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { describeWrites } from "../../../local/testing/write-contract.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
 import { acquire, type CallSpace, type LockContext } from "../lock-calls.ts";

@@ -8,7 +8,7 @@
  * - Otherwise the outcome is unknown, and nothing is written.
  *
  * A busy key needs to know when the attempts were made. The caller states that by the service's clock, which it learns
- * from `checkedAt`, because an age would leave out the retry's own time in transit (`shared/client/retry-window.ts`).
+ * from `checkedAt`, because an age would leave out the retry's own time in transit (`shared/client/call/retry-window.ts`).
  */
 import * as z from "zod";
 import { RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";

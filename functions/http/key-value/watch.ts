@@ -15,7 +15,7 @@
  */
 
 import * as z from "zod";
-import { onAbort } from "../../../shared/client/abortable.ts";
+import { onAbort } from "../../../shared/client/platform/abortable.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, it } from "vitest";
 import { prebuiltReference } from "../../../local/build/console/api-reference.ts";
 import { ROOT } from "../../../local/command-support/install-location.ts";
-import { copyBundle } from "../../../local/testing/prepared-data.ts";
+import { copyBundle } from "../../../local/testing/processes/prepared-data.ts";
 import { createTempDir } from "../../../local/testing/temp-dir.ts";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";

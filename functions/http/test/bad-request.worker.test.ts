@@ -1,7 +1,7 @@
 import { env } from "cloudflare:workers";
 import fc from "fast-check";
 import { describe, inject, it } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import { DEADLINE_MS_MAX } from "../request/headers.ts";
 import { createTestService } from "./app-fixture.ts";
 import { inputRoutes } from "./input-routes.ts";

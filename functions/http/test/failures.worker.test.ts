@@ -1,6 +1,6 @@
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, type MockInstance, vi } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { RETRY_TIME_MIN_MS } from "../../../shared/kernel/attempts.ts";
 import { createTestService, type TestServiceOptions } from "./app-fixture.ts";

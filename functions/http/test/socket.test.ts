@@ -9,7 +9,7 @@ import { gzipSync } from "node:zlib";
 import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import { QUIET_WRANGLER_ENV } from "../../../local/command-support/shell-environment.ts";
-import { COMPATIBILITY_DATE, startMiniflare } from "../../../local/testing/miniflare.ts";
+import { COMPATIBILITY_DATE, startMiniflare } from "../../../local/testing/processes/miniflare.ts";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
 const WORKER = fileURLToPath(new URL("./socket-worker.ts", import.meta.url));

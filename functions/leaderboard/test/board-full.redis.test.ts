@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { MEMBERS_MAX } from "../submit-scores.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { countRoundTrips } from "../../../local/testing/store-costs.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { countRoundTrips } from "../../../local/testing/stores/store-costs.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { SCAN_START } from "../../../shared/redis/scan.ts";
 import { createBoard, deleteBoard } from "../board-lifecycle.ts";
 import { KEYS_PER_SCAN, type ListPosition, listBoards } from "../board-list.ts";

@@ -1,7 +1,7 @@
 import { describe, inject, it } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
-import { createTap } from "../../../local/testing/redis-interceptor.ts";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
+import { createTap } from "../../../local/testing/faults/redis-interceptor.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
 import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { readBoard } from "../context.ts";
 import { removeMember } from "../members.ts";

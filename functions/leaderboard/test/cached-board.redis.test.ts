@@ -1,5 +1,5 @@
 import { describe, inject, it } from "vitest";
-import { createTap } from "../../../local/testing/redis-interceptor.ts";
+import { createTap } from "../../../local/testing/faults/redis-interceptor.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { createBoard, deleteBoard } from "../board-lifecycle.ts";
 import { readBoard, withBoard } from "../context.ts";

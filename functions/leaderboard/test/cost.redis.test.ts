@@ -1,6 +1,6 @@
 import { beforeAll, describe, type ExpectStatic, it } from "vitest";
-import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/stores/store-costs.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { TIES } from "../board-config.ts";
 import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { removeMember, setMetadata } from "../members.ts";

@@ -1,5 +1,5 @@
 import { describe, inject, it } from "vitest";
-import { createTap } from "../../../local/testing/redis-interceptor.ts";
+import { createTap } from "../../../local/testing/faults/redis-interceptor.ts";
 import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { WINDOWS } from "../time-windows.ts";
 import { createCalls, windowed, withIdempotencyKey } from "./calls.ts";

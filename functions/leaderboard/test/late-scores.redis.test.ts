@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, inject, it, vi } from "vitest";
-import { clockedRedis } from "../../../local/testing/store-clock.ts";
-import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
+import { clockedRedis } from "../../../local/testing/stores/store-clock.ts";
+import { useBareRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import {
   type BoardDefinition,
   encodeDefinition,

@@ -1,5 +1,5 @@
 import { describe, inject, it } from "vitest";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
 import type { BoardDefinition } from "../board-config.ts";
 import { resetBoard } from "../board-lifecycle.ts";
 import { removeMember, setMetadata } from "../members.ts";

@@ -1,6 +1,6 @@
 import { describe, inject, it } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
-import { createTap } from "../../../local/testing/redis-interceptor.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
+import { createTap } from "../../../local/testing/faults/redis-interceptor.ts";
 import { TIES } from "../board-config.ts";
 import { deleteBoard } from "../board-lifecycle.ts";
 import { removeMember, setMetadata } from "../members.ts";

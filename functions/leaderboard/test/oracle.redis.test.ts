@@ -1,6 +1,6 @@
 import { beforeAll, describe, type ExpectStatic, it } from "vitest";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { type BoardDefinition, MODES, ORDERS, RANK_MODES, TIES } from "../board-config.ts";
 import { createBoard } from "../board-lifecycle.ts";

@@ -1,6 +1,6 @@
 import { describe, inject, it } from "vitest";
-import { createTap } from "../../../local/testing/redis-interceptor.ts";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
+import { createTap } from "../../../local/testing/faults/redis-interceptor.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
 import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { decodeCursor, encodeCursor } from "../http/cursor.ts";
 import { removeMember } from "../members.ts";

@@ -1,5 +1,5 @@
 import { describe, inject, it } from "vitest";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
 import { readBoard } from "../context.ts";
 import { readRange, readRank } from "../read-ranking.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";

@@ -1,5 +1,5 @@
 import { describe, type ExpectStatic, inject, it } from "vitest";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { type BoardDefinition, MODES, ORDERS, TIES } from "../board-config.ts";
 import { removeMember } from "../members.ts";

@@ -1,7 +1,7 @@
 import { describe, inject, it } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
-import { createTap } from "../../../local/testing/redis-interceptor.ts";
-import { clockedRedis } from "../../../local/testing/store-clock.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
+import { createTap } from "../../../local/testing/faults/redis-interceptor.ts";
+import { clockedRedis } from "../../../local/testing/stores/store-clock.ts";
 import { TIES } from "../board-config.ts";
 import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { readAround, readRanks, readTop } from "../read-ranking.ts";

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, beforeEach, describe, inject, it, onTestFinished, 
 import { SstableStore } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
 import type { StoreWrite } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { LockServer } from "../../../durable-objects/distributed-lock/lock-server.ts";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import { restApi } from "../../../shared/redis/rest-api.ts";
 import { session, signInOrThrow } from "../../session-store/index.ts";
 import { hashUserId } from "../../session-store/redis/keys.ts";

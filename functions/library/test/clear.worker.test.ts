@@ -1,6 +1,6 @@
 import { env } from "cloudflare:workers";
 import { describe, expectTypeOf, it } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import type { ClearResult, Kv, Store } from "../index.ts";
 import { all, newName, TRANSPORTS } from "./transports.ts";
 

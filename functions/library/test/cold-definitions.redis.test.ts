@@ -5,12 +5,12 @@
  */
 import { beforeAll, beforeEach, describe, it, type Mock, vi } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
-import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/stores/store-costs.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import type {
   Leaderboard,
   LeaderboardDefinition,
-} from "../../../shared/client/patterns/leaderboard.ts";
+} from "../../../shared/client/patterns/leaderboard/methods.ts";
 import { partitionOfKey } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import { leaderboard } from "../../leaderboard/index.ts";

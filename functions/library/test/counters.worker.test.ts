@@ -1,6 +1,6 @@
 /** @module A sorted store's bounded increments, alone and in a batch. */
 import { describe, it } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import type { BatchIncrement, IncrementOptions, KvError, Store } from "../index.ts";
 import { intercepted, newName, TRANSPORTS } from "./transports.ts";
 

@@ -5,9 +5,9 @@ import { transform } from "esbuild";
 import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { ROOT } from "../../../local/command-support/install-location.ts";
-import { bundleSource } from "../../../local/testing/bundle-source.ts";
-import { moduleWorker, startMiniflare } from "../../../local/testing/miniflare.ts";
-import { parseExamples } from "../../../local/testing/page-examples.ts";
+import { parseExamples } from "../../../local/testing/pages/page-examples.ts";
+import { bundleSource } from "../../../local/testing/processes/bundle-source.ts";
+import { moduleWorker, startMiniflare } from "../../../local/testing/processes/miniflare.ts";
 
 const readExamples = (page: string) =>
   parseExamples(readFileSync(join(ROOT, "docs", page), "utf8")).map(({ code }) => code);

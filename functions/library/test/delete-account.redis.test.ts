@@ -3,9 +3,9 @@ import { readFileSync } from "node:fs";
 import { transform } from "esbuild";
 import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, expect, inject, it } from "vitest";
-import { bundleSource } from "../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/miniflare.ts";
-import { parseExamples } from "../../../local/testing/page-examples.ts";
+import { parseExamples } from "../../../local/testing/pages/page-examples.ts";
+import { bundleSource } from "../../../local/testing/processes/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/processes/miniflare.ts";
 
 const APP = `import { patterns, patternsOf } from "../index.ts";
   import { bloomSstable } from "../../bloom-sstable/index.ts";

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { transform } from "esbuild";
 import { expect, it, onTestFinished } from "vitest";
 import { ROOT } from "../../../local/command-support/install-location.ts";
-import { bundleSource } from "../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/miniflare.ts";
-import { parseExamples } from "../../../local/testing/page-examples.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { parseExamples } from "../../../local/testing/pages/page-examples.ts";
+import { bundleSource } from "../../../local/testing/processes/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/processes/miniflare.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 
 const { redis } = useTestStores("redis");
 

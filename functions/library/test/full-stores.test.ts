@@ -7,9 +7,13 @@
 import { Redis } from "ioredis";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { maintainTopic } from "../../../durable-objects/line-streams/topic-maintenance.ts";
-import { directRedis } from "../../../local/testing/direct-stores.ts";
-import { callSql } from "../../../local/testing/stack-calls.ts";
-import { freeBases, type StartedStack, startStack } from "../../../local/testing/started-stack.ts";
+import { callSql } from "../../../local/testing/processes/stack-calls.ts";
+import {
+  freeBases,
+  type StartedStack,
+  startStack,
+} from "../../../local/testing/processes/started-stack.ts";
+import { directRedis } from "../../../local/testing/stores/direct-stores.ts";
 import { useTempDir } from "../../../local/testing/temp-dir.ts";
 import { type Client, createClient } from "../../../shared/client/index.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";

@@ -1,6 +1,6 @@
 import { env } from "cloudflare:workers";
 import { describe, expect, it } from "vitest";
-import type { HeldLock } from "../../../shared/client/with-lock.ts";
+import type { HeldLock } from "../../../shared/client/patterns/distributed-lock/with-lock.ts";
 import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import { clientOf, newName, TRANSPORTS } from "./transports.ts";
 

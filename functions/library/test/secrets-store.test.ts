@@ -1,8 +1,8 @@
 /** @module Secrets Store bindings in place of secrets, with the bindings that Wrangler provides. */
 import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { bundleSource } from "../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/miniflare.ts";
+import { bundleSource } from "../../../local/testing/processes/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/processes/miniflare.ts";
 
 const APP = `import { createClient } from "../../../shared/client/browser.ts";
   import { readConfig } from "../../../shared/config/config.ts";

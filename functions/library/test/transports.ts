@@ -4,8 +4,8 @@
  */
 import { env, waitUntil } from "cloudflare:workers";
 import { inject } from "vitest";
-import type { Fetch } from "../../../shared/client/abortable.ts";
 import { createClient } from "../../../shared/client/index.ts";
+import type { Fetch } from "../../../shared/client/platform/abortable.ts";
 import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import service from "../../index.ts";
 import { type Kv, patterns } from "../index.ts";

@@ -8,7 +8,7 @@ import { getLimiter } from "../../rate-limiting/limiter.ts";
 import { upstashRateLimit } from "../../rate-limiting/upstash/middleware.ts";
 import { depsFor } from "../../runtime/deps.ts";
 import { appRedis } from "../../runtime/main-redis.ts";
-import { envOrigins } from "../../session-store/http/env-context.ts";
+import { envOrigins } from "../../session-store/middleware/env-context.ts";
 import { patterns } from "../index.ts";
 import { createDirectService } from "../patterns-of.ts";
 import { newName } from "./transports.ts";

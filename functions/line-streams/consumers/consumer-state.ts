@@ -3,7 +3,7 @@
  * What the Durable Object of a push consumer remembers between runs.
  */
 
-import { groupLabel } from "../../../shared/client/consumer/failure.ts";
+import { groupLabel } from "../../../shared/client/patterns/line-streams/failure.ts";
 import { CONSUMER_STATE_KEY } from "../../../shared/protocols/line-streams/push-consumers.ts";
 import { type GroupWatch, type RunFindings, watchGroup } from "./lost-group.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";

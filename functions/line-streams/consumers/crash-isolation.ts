@@ -7,7 +7,7 @@
  * does not slow the group down.
  */
 import type { Clock } from "../../../shared/kernel/time.ts";
-import { messageId } from "../message-id.ts";
+import { messageId } from "../identifiers/message-id.ts";
 import type { Delivery } from "../poll.ts";
 
 const STORAGE_KEY = "redeliveries";

@@ -11,9 +11,9 @@
 
 import { wakeBy } from "../../../durable-objects/set-alarm.ts";
 import { readRows, type Sql } from "../../../durable-objects/sql.ts";
-import { groupLabel } from "../../../shared/client/consumer/failure.ts";
-import { retryDelayMs } from "../../../shared/client/consumer/retry-delay.ts";
-import { runWithTimeout } from "../../../shared/client/consumer/watchdog.ts";
+import { groupLabel } from "../../../shared/client/patterns/line-streams/failure.ts";
+import { retryDelayMs } from "../../../shared/client/patterns/line-streams/retry-delay.ts";
+import { runWithTimeout } from "../../../shared/client/patterns/line-streams/watchdog.ts";
 import { hideKey } from "../../../shared/client/problem.ts";
 import type { Clock } from "../../../shared/kernel/time.ts";
 import type { StreamsContext } from "../context.ts";

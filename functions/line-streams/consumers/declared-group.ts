@@ -2,8 +2,8 @@
  * @module
  * Stores the definition of a push consumer's group and its topic in Redis, and remembers that it has.
  */
-import { groupLabel } from "../../../shared/client/consumer/failure.ts";
-import { partitionsWarning } from "../../../shared/client/patterns/topic-definition.ts";
+import { groupLabel } from "../../../shared/client/patterns/line-streams/failure.ts";
+import { partitionsWarning } from "../../../shared/client/patterns/line-streams/topic-definition.ts";
 import type { TopicOptions } from "../../../shared/config/webhooks.ts";
 import { tenantNote } from "../../../shared/kernel/tenant-names.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";

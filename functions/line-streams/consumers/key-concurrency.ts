@@ -8,8 +8,8 @@
  */
 
 import type { Settlement } from "../acknowledge.ts";
+import { type MessagePosition, messageId } from "../identifiers/message-id.ts";
 import type { Receipt } from "../identifiers/receipt.ts";
-import { type MessagePosition, messageId } from "../message-id.ts";
 import { type Delivery, POLL_MAX } from "../poll.ts";
 
 const PARK_DELAY_MS = 60_000;

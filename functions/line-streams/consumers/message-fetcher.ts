@@ -3,10 +3,14 @@
  * The consumer group behind a push consumer: fetches its messages and settles them.
  */
 
-import { type Service, send } from "../../../shared/client/call.ts";
-import { type Failure, groupLabel, isFinal } from "../../../shared/client/consumer/failure.ts";
-import type { Message } from "../../../shared/client/consumer/message-source.ts";
-import { settleRetries } from "../../../shared/client/consumer/settle-retries.ts";
+import { type Service, send } from "../../../shared/client/call/call.ts";
+import {
+  type Failure,
+  groupLabel,
+  isFinal,
+} from "../../../shared/client/patterns/line-streams/failure.ts";
+import type { Message } from "../../../shared/client/patterns/line-streams/message-source.ts";
+import { settleRetries } from "../../../shared/client/patterns/line-streams/settle-retries.ts";
 import { isUnavailable } from "../../../shared/client/problem.ts";
 import type { Setting } from "../../../shared/config/read-binding.ts";
 import { subrequestsOf } from "../../../shared/config/subrequest-limit.ts";

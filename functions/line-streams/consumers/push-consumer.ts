@@ -23,11 +23,14 @@ import {
   warnIfStranded,
 } from "../../../durable-objects/line-streams/abandoned-groups.ts";
 import { wakeBy } from "../../../durable-objects/set-alarm.ts";
-import { call } from "../../../shared/client/call.ts";
-import type { Message, MessageSource } from "../../../shared/client/consumer/message-source.ts";
-import { Consumer } from "../../../shared/client/consumer/poll-loop.ts";
-import { receiptCalls } from "../../../shared/client/consumer/service-source.ts";
+import { call } from "../../../shared/client/call/call.ts";
 import { requester } from "../../../shared/client/methods/invoke.ts";
+import type {
+  Message,
+  MessageSource,
+} from "../../../shared/client/patterns/line-streams/message-source.ts";
+import { Consumer } from "../../../shared/client/patterns/line-streams/poll-loop.ts";
+import { receiptCalls } from "../../../shared/client/patterns/line-streams/service-source.ts";
 import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";

@@ -3,9 +3,9 @@
  * The registry of this Worker's consumers, declared in code or in `WEBHOOKS`. Senders and Durable Objects read the same
  * registry, so it does not need to be stored.
  */
-import type { Message } from "../../../shared/client/consumer/message-source.ts";
-import type { DeadLetter } from "../../../shared/client/patterns/line-streams.ts";
-import type { TopicDefinition } from "../../../shared/client/patterns/topic-definition.ts";
+import type { Message } from "../../../shared/client/patterns/line-streams/message-source.ts";
+import type { DeadLetter } from "../../../shared/client/patterns/line-streams/methods.ts";
+import type { TopicDefinition } from "../../../shared/client/patterns/line-streams/topic-definition.ts";
 import { declaredGroups } from "../../../shared/config/consumer-groups.ts";
 import type { Rule, SettingError } from "../../../shared/config/read-binding.ts";
 import {

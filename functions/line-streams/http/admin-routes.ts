@@ -7,7 +7,7 @@ import { empty, json, jsonText } from "../../http/reply.ts";
 import { discardAll, discardIds, readLetters, redriveAll, redriveIds } from "../dead-letters.ts";
 import { deleteGroup, deleteTopic } from "../delete.ts";
 import { decodeCursor } from "../identifiers/cursor.ts";
-import { messageId } from "../message-id.ts";
+import { messageId } from "../identifiers/message-id.ts";
 import { readPending } from "../pending.ts";
 import { reassign, removeConsumer } from "../reassignments.ts";
 import { readStats } from "../stats.ts";

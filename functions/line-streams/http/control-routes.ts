@@ -7,7 +7,7 @@ import { type EndpointSpec, endpoint } from "../../http/endpoint.ts";
 import { idempotencyMismatch } from "../../http/problems/common-problems.ts";
 import { json } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
-import { DELAYED_ID } from "../message-id.ts";
+import { DELAYED_ID } from "../identifiers/message-id.ts";
 import { setPaused } from "../pause.ts";
 import { deliverNow, retryNow } from "../skip-wait.ts";
 import { STORE_PROBLEMS } from "./endpoints.ts";

@@ -3,9 +3,9 @@
  * Serializes messages as JSON, leaving the text of each payload unchanged.
  */
 
+import { messageId, parseProducedAt } from "../identifiers/message-id.ts";
 import { encodeReceipt } from "../identifiers/receipt.ts";
 import type { ListedMessage } from "../listings.ts";
-import { messageId, parseProducedAt } from "../message-id.ts";
 import type { Delivery } from "../poll.ts";
 import type { DeadLetter } from "../redis/dead-letters/dead-letter-scripts.ts";
 

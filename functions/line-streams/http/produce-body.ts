@@ -3,7 +3,7 @@
  * Converts the body of a produce request into messages, and their positions into a response.
  */
 import { toTimeMs } from "../../http/request/time.ts";
-import { type MessagePosition, messageId } from "../message-id.ts";
+import { type MessagePosition, messageId } from "../identifiers/message-id.ts";
 import { DELAYED_MS_MAX, type NewMessage } from "../produce.ts";
 import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
 import { extractPayloadTexts } from "./raw-payloads.ts";

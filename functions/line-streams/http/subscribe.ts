@@ -33,7 +33,7 @@ import {
   writeToGroup,
 } from "../context.ts";
 import { encodeConsumer } from "../identifiers/consumer-name.ts";
-import type { MessagePosition } from "../message-id.ts";
+import type { MessagePosition } from "../identifiers/message-id.ts";
 import { type Delivery, type FetchedMessages, type FetchOptions, WAIT_MS_MAX } from "../poll.ts";
 import { type ResumeResult, runResume } from "../redis/settle-scripts.ts";
 import { serializeMessage } from "./message-json.ts";

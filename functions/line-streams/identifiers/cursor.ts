@@ -8,7 +8,7 @@
  * The first version wrote `<partition>.<stream id>` for pending messages, and the id of the message for dead letters.
  */
 import type { Group } from "../../../shared/protocols/line-streams/group-config.ts";
-import { type MessagePosition, parseMessageId } from "../message-id.ts";
+import { type MessagePosition, parseMessageId } from "./message-id.ts";
 
 export interface Cursor extends MessagePosition {
   /** The prefix of the group's revision, or null in a cursor from the first version. */

@@ -7,8 +7,8 @@ import {
   partitionOfKey,
 } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { decodeEventId, encodeEventId } from "../http/subscribe.ts";
-import { messageId, parseMessageId, parseProducedAt } from "../message-id.ts";
 import { decodeCursor, encodeCursor, isCursorOf } from "./cursor.ts";
+import { messageId, parseMessageId, parseProducedAt } from "./message-id.ts";
 import { decodeReceipt, encodeReceipt } from "./receipt.ts";
 
 const place = fc.record({

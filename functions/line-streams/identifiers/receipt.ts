@@ -5,7 +5,7 @@
  *
  *     1.<partition>.<stream id>.<nonce>
  */
-import type { MessagePosition } from "../message-id.ts";
+import type { MessagePosition } from "./message-id.ts";
 
 export interface Receipt extends MessagePosition {
   readonly nonce: string;

@@ -1,8 +1,8 @@
 import { beforeEach, describe, it } from "vitest";
-import { FaultyLink } from "../../../local/testing/faulty-link.ts";
-import { withStoppedClock } from "../../../local/testing/store-clock.ts";
-import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
-import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { FaultyLink } from "../../../local/testing/faults/faulty-link.ts";
+import { withStoppedClock } from "../../../local/testing/stores/store-clock.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/stores/store-costs.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { discardAll, discardIds, readLetters, redriveIds } from "../dead-letters.ts";
 import { resume } from "../http/subscribe.ts";
 import { readPending } from "../pending.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { withFault } from "../../../local/testing/write-contract.ts";
 import type { TopicSignal } from "../../../shared/protocols/metrics/health-signals.ts";
 import { settle } from "../acknowledge.ts";

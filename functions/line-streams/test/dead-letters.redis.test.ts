@@ -1,5 +1,5 @@
 import { beforeEach, describe, inject, it } from "vitest";
-import { createTap } from "../../../local/testing/redis-interceptor.ts";
+import { createTap } from "../../../local/testing/faults/redis-interceptor.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { discardIds, readLetters, redriveAll } from "../dead-letters.ts";

@@ -1,6 +1,6 @@
 import { beforeEach, describe, inject, it } from "vitest";
-import { FaultyLink } from "../../../local/testing/faulty-link.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { FaultyLink } from "../../../local/testing/faults/faulty-link.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import type { GroupDefinition } from "../../../shared/protocols/line-streams/group-config.ts";
 import { deleteGroup } from "../delete.ts";

@@ -1,5 +1,5 @@
 import { beforeEach, describe, inject, it } from "vitest";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
 import { putGroup } from "../groups.ts";
 import { listInFlight } from "../listings.ts";
 import { readStats } from "../stats.ts";

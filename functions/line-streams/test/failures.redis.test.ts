@@ -2,7 +2,7 @@ import { beforeEach, describe, inject, it } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import type { Settlement } from "../acknowledge.ts";
 import { readLetters, redriveAll } from "../dead-letters.ts";
-import { messageId } from "../message-id.ts";
+import { messageId } from "../identifiers/message-id.ts";
 import { readStats } from "../stats.ts";
 import { ACK, type Calls, createCalls, formatDeliveries, GROUP, nack } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";

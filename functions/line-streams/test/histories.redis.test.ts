@@ -1,8 +1,8 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "vitest";
-import { FaultyLink } from "../../../local/testing/faulty-link.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { FaultyLink } from "../../../local/testing/faults/faulty-link.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";

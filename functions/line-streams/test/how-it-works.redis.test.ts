@@ -3,7 +3,7 @@
  * Plays through the example under "How it works" in `../README.md`, with the same steps and values.
  */
 import { inject, it } from "vitest";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
 import { ACK, createCalls } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
 

@@ -3,8 +3,8 @@
 import { afterEach, beforeEach, describe, it } from "vitest";
 import { maintainTopic } from "../../../durable-objects/line-streams/topic-maintenance.ts";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { SUBREQUEST_LIMIT_CODE, UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { settle } from "../acknowledge.ts";

@@ -1,6 +1,6 @@
 import { beforeEach, describe, it } from "vitest";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { GROUPS_MAX } from "../../../shared/protocols/line-streams/group-config.ts";
 import {
   CONSUMERS_MAX,

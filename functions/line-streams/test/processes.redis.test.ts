@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import {
   startWorkerProcesses,
   type WorkerProcesses,
-} from "../../../local/testing/worker-processes.ts";
+} from "../../../local/testing/processes/worker-processes.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { topicKeys } from "../../../shared/protocols/line-streams/keys.ts";
 import { type HistoryEvent, violations } from "./history.ts";
@@ -29,7 +29,7 @@ const CONSUMERS = 3;
  */
 const EVENTS_A_KILL = 500;
 const BATCH = 100;
-const CONSUMER = join(import.meta.dirname, "../../../local/testing/stream-consumer.ts");
+const CONSUMER = join(import.meta.dirname, "../../../local/testing/processes/stream-consumer.ts");
 
 const { redis, direct } = useTestStores("redis");
 let workers: WorkerProcesses;

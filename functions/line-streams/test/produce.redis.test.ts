@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, it } from "vitest";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { list } from "../../../shared/redis/reply.ts";

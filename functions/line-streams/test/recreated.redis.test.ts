@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, inject, it } from "vitest";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
 import { readLetters, redriveAll } from "../dead-letters.ts";
 import { deleteGroup, deleteTopic } from "../delete.ts";
 import { streamEvents } from "../http/subscribe.ts";

@@ -4,8 +4,8 @@
  */
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { type Random, sleep } from "../../../shared/kernel/time.ts";
+import { messageId } from "../identifiers/message-id.ts";
 import { encodeReceipt, type ReceiptStatus } from "../identifiers/receipt.ts";
-import { messageId } from "../message-id.ts";
 import type { Delivery } from "../poll.ts";
 import { ACK, type Calls, createCalls, GROUP, nack } from "./calls.ts";
 import type { Fixture } from "./fixture.ts";

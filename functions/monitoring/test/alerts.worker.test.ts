@@ -2,7 +2,7 @@ import { env } from "cloudflare:workers";
 import { Hono } from "hono";
 import { afterEach, beforeAll, beforeEach, describe, expect, inject, it, vi } from "vitest";
 import { METRICS_HUB_NAME } from "../../../durable-objects/metrics/ledger.ts";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { WATCHED_MAX } from "../../../shared/protocols/metrics/health-signals.ts";
 import { createTestService, withOwnHub } from "../../http/test/app-fixture.ts";

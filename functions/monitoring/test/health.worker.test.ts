@@ -9,9 +9,9 @@ import {
   type MockInstance,
   vi,
 } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
+import { inTime } from "../../../local/testing/faults/within-deadline.ts";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
-import { inTime } from "../../../local/testing/within-deadline.ts";
 import { VERSION } from "../../../shared/version.ts";
 import { createTestService, withOwnHub } from "../../http/test/app-fixture.ts";
 import { PROBE_TIMEOUT_MS } from "../probe.ts";

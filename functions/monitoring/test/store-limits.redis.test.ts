@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { endpoint } from "../../http/endpoint.ts";
 import { ErrorReply } from "../../http/problems/problem.ts";
 import { createTestService } from "../../http/test/app-fixture.ts";

@@ -2,7 +2,7 @@
  * @module
  * `edge-kv-patterns/tracing`: named spans in Cloudflare's traces.
  */
-import { builtinModule } from "../../../shared/client/builtin-module.ts";
+import { builtinModule } from "../../../shared/client/platform/builtin-module.ts";
 import { tracer } from "../../../shared/kernel/trace-hook.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { tryImport, WORKERS_MODULE, type WorkersModule } from "../../runtime/wait-until.ts";

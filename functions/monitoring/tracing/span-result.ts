@@ -3,7 +3,7 @@
  * Describes how traced work ended. Every string here comes from the library's own source: the message and even the name of an
  * app's error may contain user data.
  */
-import { PermanentError } from "../../../shared/client/consumer/failure.ts";
+import { PermanentError } from "../../../shared/client/patterns/line-streams/failure.ts";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { TracedResult } from "../../../shared/kernel/trace-hook.ts";

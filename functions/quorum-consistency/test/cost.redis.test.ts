@@ -1,6 +1,6 @@
 import { beforeAll, describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useTestNodes } from "../../../local/testing/stores/use-test-stores.ts";
 import { storeTraffic } from "../../../shared/kernel/store-calls/store-traffic.ts";
 import { sleep } from "../../../shared/kernel/time.ts";
 import { COLLECTION_DELAY_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";

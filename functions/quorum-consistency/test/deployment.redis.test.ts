@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
-import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
-import { inTime } from "../../../local/testing/within-deadline.ts";
+import { inTime } from "../../../local/testing/faults/within-deadline.ts";
 import {
   startWorkerProcesses,
   type WorkerProcesses,
-} from "../../../local/testing/worker-processes.ts";
+} from "../../../local/testing/processes/worker-processes.ts";
+import { useTestNodes } from "../../../local/testing/stores/use-test-stores.ts";
 import { sleep } from "../../../shared/kernel/time.ts";
 import { newBallot } from "../../../shared/protocols/quorum-consistency/ballot.ts";
 import { nodeKeys } from "../../../shared/protocols/quorum-consistency/redis/node-keys.ts";

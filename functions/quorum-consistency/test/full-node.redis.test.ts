@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useBareRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { COLLECTION_DELAY_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import { nodeKeys } from "../../../shared/protocols/quorum-consistency/redis/node-keys.ts";
 import { Fixture, NODES } from "./fixture.ts";

@@ -1,7 +1,7 @@
 import { afterEach, beforeAll, describe, it } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useTestNodes } from "../../../local/testing/stores/use-test-stores.ts";
 import { sleep } from "../../../shared/kernel/time.ts";
 import { readMany, readManyAny } from "../../../shared/protocols/quorum-consistency/read-many.ts";
 import { tenantKey } from "../../../shared/redis/keys.ts";

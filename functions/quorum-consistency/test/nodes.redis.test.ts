@@ -1,9 +1,9 @@
 import { afterEach, beforeAll, describe, it } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { startTestNodes } from "../../../local/testing/stores.ts";
-import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
-import { inTime } from "../../../local/testing/within-deadline.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
+import { inTime } from "../../../local/testing/faults/within-deadline.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { startTestNodes } from "../../../local/testing/stores/stores.ts";
+import { useTestNodes } from "../../../local/testing/stores/use-test-stores.ts";
 import { sleep } from "../../../shared/kernel/time.ts";
 import {
   COLLECTION_DELAY_MS,

@@ -1,4 +1,4 @@
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { describeWrites, firstWrite } from "../../../local/testing/write-contract.ts";
 import { read } from "../../../shared/protocols/quorum-consistency/read.ts";
 import { versionOf } from "../../../shared/protocols/quorum-consistency/record.ts";

@@ -1,5 +1,5 @@
 import { describe, inject, it } from "vitest";
-import { stoppedTime } from "../../../local/testing/stopped-time.ts";
+import { stoppedTime } from "../../../local/testing/faults/stopped-time.ts";
 import { checkByName } from "../check.ts";
 import { readPolicy } from "../policies.ts";
 import { resetUsage } from "../usage.ts";

@@ -1,7 +1,7 @@
 /** A limiter that fails open must not mistake a busy isolate for an outage. */
 import { setImmediate as nextTick } from "node:timers/promises";
 import { it, onTestFinished, vi } from "vitest";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { check, FAIL_OPEN_TIMEOUT_MS } from "../check.ts";
 import { createLimiter } from "../limiter.ts";
 import { definitionOf, MONTH_MS } from "./fixture.ts";

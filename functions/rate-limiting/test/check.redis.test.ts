@@ -1,8 +1,8 @@
 import { beforeEach, describe, it } from "vitest";
-import { FaultyLink } from "../../../local/testing/faulty-link.ts";
-import { stoppedTime } from "../../../local/testing/stopped-time.ts";
-import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { inTime } from "../../../local/testing/within-deadline.ts";
+import { FaultyLink } from "../../../local/testing/faults/faulty-link.ts";
+import { stoppedTime } from "../../../local/testing/faults/stopped-time.ts";
+import { inTime } from "../../../local/testing/faults/within-deadline.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { checkByName, FAIL_OPEN_TIMEOUT_MS, RESPONSE_MARGIN_MS } from "../check.ts";

@@ -1,5 +1,5 @@
 import { it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { POLICY, POLICY_DESCRIPTION } from "../../console/panels/rate-limiting/burst.ts";
 import { evaluateLevels } from "../gcra.ts";
 import { createFixture } from "./fixture.ts";

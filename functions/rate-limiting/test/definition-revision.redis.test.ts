@@ -1,6 +1,6 @@
 import { beforeEach, describe, it } from "vitest";
-import { FaultyLink } from "../../../local/testing/faulty-link.ts";
-import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { FaultyLink } from "../../../local/testing/faults/faulty-link.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import { deletePolicy, listPolicies, putPolicy, readPolicy } from "../policies.ts";
 import { type PolicyDefinition, toQuotaDefinition } from "../policy.ts";

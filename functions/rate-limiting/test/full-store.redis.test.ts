@@ -1,8 +1,8 @@
 import { sha1 } from "@noble/hashes/legacy.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { describe, it } from "vitest";
-import { stoppedTime } from "../../../local/testing/stopped-time.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { stoppedTime } from "../../../local/testing/faults/stopped-time.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { checkByName } from "../check.ts";
 import { deletePolicy, readPolicy } from "../policies.ts";

@@ -1,5 +1,5 @@
 import { beforeEach, describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { Rate } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { checkByName } from "../check.ts";

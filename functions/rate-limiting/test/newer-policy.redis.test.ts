@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { stoppedTime } from "../../../local/testing/stopped-time.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { stoppedTime } from "../../../local/testing/faults/stopped-time.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { checkByName } from "../check.ts";
 import type { LimitStore } from "../context.ts";
 import { createCalls } from "./calls.ts";

@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, describe, inject, it, onTestFinished, vi } from "vitest";
-import { directRedis } from "../../../local/testing/direct-stores.ts";
+import { directRedis } from "../../../local/testing/stores/direct-stores.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { overAdmissionTable } from "./over-admission.ts";
 

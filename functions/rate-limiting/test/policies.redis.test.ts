@@ -1,7 +1,7 @@
 import { beforeEach, describe, it } from "vitest";
-import { FaultyLink } from "../../../local/testing/faulty-link.ts";
-import { stoppedTime } from "../../../local/testing/stopped-time.ts";
-import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { FaultyLink } from "../../../local/testing/faults/faulty-link.ts";
+import { stoppedTime } from "../../../local/testing/faults/stopped-time.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { checkByName } from "../check.ts";

@@ -1,6 +1,6 @@
 import { describe, it, vi } from "vitest";
-import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/stores/store-costs.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { checkByName } from "../check.ts";
 import { buildLevel, evaluateLevels } from "../gcra.ts";
 import { putPolicy, readPolicy } from "../policies.ts";

@@ -1,6 +1,6 @@
 import { exports } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import { checkDeclared } from "../../http/test/check-declared.ts";
 import { PROTECTED } from "../http/endpoints.ts";
 import { rateLimitingRoutes } from "../http/routes.ts";

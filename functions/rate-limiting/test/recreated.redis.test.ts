@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
 import { ALGORITHMS, definitionText, type PolicyDefinition } from "../policy.ts";
 import { createCalls } from "./calls.ts";

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { ALGORITHMS } from "../policy.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, type Fixture, MONTH_MS, storeOverride } from "./fixture.ts";

@@ -1,7 +1,7 @@
 import { Ratelimit } from "@upstash/ratelimit";
 import { Redis as Upstash } from "@upstash/redis";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
 import { readUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";

@@ -1,7 +1,10 @@
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, it } from "vitest";
-import { type ObservedStack, startObservedStack } from "../../../local/testing/observed-stack.ts";
+import {
+  type ObservedStack,
+  startObservedStack,
+} from "../../../local/testing/processes/observed-stack.ts";
 import type { Observation } from "./observed-worker.ts";
 
 const KEY = "key";

@@ -1,5 +1,5 @@
 import { describe, inject, it } from "vitest";
-import { clockedRedis } from "../../../local/testing/store-clock.ts";
+import { clockedRedis } from "../../../local/testing/stores/store-clock.ts";
 import { readSession } from "../read.ts";
 import { sessionKeys } from "../redis/keys.ts";
 import { createCalls } from "./calls.ts";

@@ -1,8 +1,8 @@
 import { beforeAll, describe, it } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
-import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/stores/store-costs.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { SESSION_POLICY, SESSIONS_MAX } from "../lifetime-policy.ts";
 import { createCalls, nextCookie } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";

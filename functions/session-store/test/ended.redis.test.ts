@@ -1,5 +1,5 @@
 import { describe, inject, it } from "vitest";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
 import { createCalls, nextCookie } from "./calls.ts";
 import { createFixture, NEW_SECRET } from "./fixture.ts";
 

@@ -1,6 +1,6 @@
 import { beforeAll, describe, it } from "vitest";
-import { countRoundTrips } from "../../../local/testing/store-costs.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { countRoundTrips } from "../../../local/testing/stores/store-costs.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { encodeSignedCookie, type SessionCookie, verifyCookie } from "../cookie.ts";
 import { openBrowser, openSignedIn, type Service } from "./browser.ts";
 import { INSTANCE, SECRET, startIsolate } from "./deployment.ts";

@@ -1,6 +1,6 @@
 import { describe, inject, it } from "vitest";
-import { withStoppedClock, withStoreClock } from "../../../local/testing/store-clock.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { withStoppedClock, withStoreClock } from "../../../local/testing/stores/store-clock.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import type { IsolateDatabase } from "../../runtime/test/isolate.ts";
 import { sessionKeys } from "../redis/keys.ts";
 import { createCalls, nextCookie } from "./calls.ts";

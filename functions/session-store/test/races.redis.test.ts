@@ -1,7 +1,7 @@
 import { describe, inject, it } from "vitest";
-import { createTap } from "../../../local/testing/redis-interceptor.ts";
-import { stoppedTime } from "../../../local/testing/stopped-time.ts";
-import { withStoppedClock } from "../../../local/testing/store-clock.ts";
+import { createTap } from "../../../local/testing/faults/redis-interceptor.ts";
+import { stoppedTime } from "../../../local/testing/faults/stopped-time.ts";
+import { withStoppedClock } from "../../../local/testing/stores/store-clock.ts";
 import { sessionKeys } from "../redis/keys.ts";
 import { createCalls, nextCookie } from "./calls.ts";
 import { createFixture, NEW_SECRET, OLD_SECRET } from "./fixture.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { FaultyLink } from "../../../local/testing/faulty-link.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { FaultyLink } from "../../../local/testing/faults/faulty-link.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { describeWrites, FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import { createCalls, nextCookie } from "./calls.ts";
 import { createFixture } from "./fixture.ts";

@@ -1,7 +1,7 @@
 import { beforeAll, describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/stores/store-costs.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { storeTraffic } from "../../../shared/kernel/store-calls/store-traffic.ts";
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";

@@ -1,6 +1,6 @@
 import { beforeAll, describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { FENCE_RETENTION_MS } from "../../../shared/protocols/records/write-conditions.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import {

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { subrequestLimitError } from "../../../shared/kernel/errors.ts";
 import {
   MAP_TTL_MS,

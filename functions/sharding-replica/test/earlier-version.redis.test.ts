@@ -1,6 +1,6 @@
 import { beforeEach, describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
 import { toMember } from "../redis/records.ts";

@@ -1,8 +1,8 @@
 import { beforeEach, describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { startReplicatedShards } from "../../../local/testing/replicated-shards.ts";
-import { clockedRedis } from "../../../local/testing/store-clock.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { startReplicatedShards } from "../../../local/testing/stores/replicated-shards.ts";
+import { clockedRedis } from "../../../local/testing/stores/store-clock.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { FENCE_RETENTION_MS } from "../../../shared/protocols/records/write-conditions.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";

@@ -1,9 +1,9 @@
 import { beforeEach, describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import {
   type ReplicatedShards,
   startReplicatedShards,
-} from "../../../local/testing/replicated-shards.ts";
+} from "../../../local/testing/stores/replicated-shards.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import {

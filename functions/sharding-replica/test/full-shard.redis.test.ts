@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
-import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useBareRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: id, replicas: [] }));

@@ -3,8 +3,8 @@
  * Plays through the example under "How it works" in `../README.md`, with the same steps and values.
  */
 import { assert, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { toMember } from "../redis/records.ts";
 import { createFixture, newSession } from "./fixture.ts";

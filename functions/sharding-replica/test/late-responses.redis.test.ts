@@ -1,7 +1,7 @@
 import { beforeEach, describe, it } from "vitest";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { locateSlot, MAP_TTL_MS } from "../../../shared/protocols/sharding-replica/shard-map.ts";

@@ -1,8 +1,8 @@
 import { beforeEach, describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { startReplicatedShards } from "../../../local/testing/replicated-shards.ts";
-import { clockedRedis } from "../../../local/testing/store-clock.ts";
-import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { startReplicatedShards } from "../../../local/testing/stores/replicated-shards.ts";
+import { clockedRedis } from "../../../local/testing/stores/store-clock.ts";
+import { useBareRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { locateSlot } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { stripTenant } from "../../../shared/redis/keys.ts";

@@ -1,9 +1,9 @@
 import { beforeEach, describe, it } from "vitest";
 import { ROLLBACK_MS } from "../../../durable-objects/sharding-replica/migrate.ts";
-import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { WRITE_EXPIRY_MARGIN_MS } from "../../../shared/kernel/deadline.ts";
 import { UpstreamError, type UpstreamFault } from "../../../shared/kernel/errors.ts";
 import { sleep } from "../../../shared/kernel/time.ts";

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, beforeEach, describe, it } from "vitest";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import {
   type ReplicatedShards,
   startReplicatedShards,
-} from "../../../local/testing/replicated-shards.ts";
+} from "../../../local/testing/stores/replicated-shards.ts";
 import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 /** Longer than any of these tests takes, so a replica that is behind stays behind. */

@@ -1,7 +1,7 @@
 import { beforeAll, describe, it, onTestFinished } from "vitest";
 import type { MigrationPhase } from "../../../durable-objects/sharding-replica/rows.ts";
-import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { createFixture, type Fixture, type Isolate, newSession } from "./fixture.ts";
 

@@ -7,9 +7,9 @@ import { beforeAll, describe, it, onTestFinished } from "vitest";
 import { startConsole } from "../../../local/cli/console/server.ts";
 import { findTarget } from "../../../local/cli/target/find-target.ts";
 import { ROOT } from "../../../local/command-support/install-location.ts";
-import { launchBrowser } from "../../../local/testing/browser.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/miniflare.ts";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { launchBrowser } from "../../../local/testing/processes/browser.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/processes/miniflare.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { command, press } from "../../console/test/data-steps.ts";
 
 const { redis } = useTestStores("redis");

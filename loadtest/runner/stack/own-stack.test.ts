@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
 import { RunStoppedError } from "../../../local/command-support/stop-signals.ts";
 import { readStack } from "../../../local/stack/stack-file.ts";
-import { prepareDataDir } from "../../../local/testing/prepared-data.ts";
+import { prepareDataDir } from "../../../local/testing/processes/prepared-data.ts";
 import { startOwnStack } from "./own-stack.ts";
 
 function dataDir(): string {

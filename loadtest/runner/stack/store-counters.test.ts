@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import { Redis } from "ioredis";
 import { describe, it, onTestFinished } from "vitest";
 import type { StackFile } from "../../../local/stack/stack-file.ts";
-import { startRedisServer } from "../../../local/testing/redis-server.ts";
+import { startRedisServer } from "../../../local/testing/stores/redis-server.ts";
 import { diffStoreCounters, readStoreCounters, type StoreReading } from "./store-counters.ts";
 
 const main = (requests: number, commands: number | null, countedBy = "run-1"): StoreReading => ({

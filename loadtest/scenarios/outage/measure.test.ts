@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { readStack } from "../../../local/stack/stack-file.ts";
-import { prepareDataDir } from "../../../local/testing/prepared-data.ts";
+import { prepareDataDir } from "../../../local/testing/processes/prepared-data.ts";
 import { createTempDir } from "../../../local/testing/temp-dir.ts";
 import { discoverJourneys } from "../../plan/discover.ts";
 import { measureOutage } from "./measure.ts";

@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, createClient } from "../../../shared/client/browser.ts";
-import type { Values } from "../../../shared/client/patterns/key-value.ts";
+import type { Values } from "../../../shared/client/patterns/key-value/methods.ts";
 import { KvError } from "../../../shared/client/problem.ts";
 import type { PatternId } from "../../../shared/patterns.ts";
 import type { DatabaseId } from "./databases.ts";

@@ -24,10 +24,14 @@ export const PAGES: readonly (readonly [name: string, title: string, sources: Re
   [
     "routes",
     "Routes, monitoring and tooling",
-    /^functions\/(?:[\w-]+\/(?:index|pattern)\.ts|http|monitoring|tooling)|client\/(?:api|routes)\.ts/,
+    /^functions\/(?:[\w-]+\/(?:index|pattern)\.ts|http|monitoring|tooling)|client\/(?:api|call\/routes)\.ts/,
   ],
-  ["errors", "Errors", /client\/(?:problem|methods\/lock-errors|consumer\/(?:failure|held))/],
-  ["store", "The sorted store", /bloom-sstable|clear-keys|destroy-store/],
+  [
+    "errors",
+    "Errors",
+    /client\/(?:problem|patterns\/(?:distributed-lock\/lock-errors|line-streams\/(?:failure|held)))/,
+  ],
+  ["store", "The sorted store", /bloom-sstable/],
   ["key-value", "Key-value methods", /key-value|(?:many|replicated)-keys|watch|value-codec/],
   ["rate-limits", "Rate limits", /rate-limiting/],
   ["locks", "Locks", /-lock/],
@@ -132,7 +136,7 @@ function linkLimits(entries: readonly DeclarationReflection[]): void {
 /** Replaces the rows that most options inherit from `CallOptions` with a link. */
 function linkCallOptions(entries: readonly DeclarationReflection[]): void {
   const isCommon = (field: DeclarationReflection) =>
-    sourceOf(field).endsWith("client/call-types.ts");
+    sourceOf(field).endsWith("client/call/call-types.ts");
   for (const entry of entries.filter((one) => !isCommon(one))) {
     const { children = [] } = entry;
     const names = children.filter(isCommon).map(({ name }) => `\`${name}\``);

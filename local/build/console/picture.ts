@@ -12,7 +12,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import sharp from "sharp";
 import { DATA_DIR, ROOT } from "../../command-support/install-location.ts";
 import { readStack } from "../../stack/stack-file.ts";
-import { launchBrowser } from "../../testing/browser.ts";
+import { launchBrowser } from "../../testing/processes/browser.ts";
 
 const PATH = join(ROOT, "docs", "console.gif");
 const BYTES_MAX = 1_000_000;

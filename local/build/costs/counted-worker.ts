@@ -10,9 +10,9 @@ import { build } from "esbuild";
 import { Redis } from "ioredis";
 import type { Counts } from "../../cli/costs/recorded-counts.ts";
 import { hostWorker } from "../../stack/supervisor/worker/hosted-worker.ts";
-import { copyBundle } from "../../testing/prepared-data.ts";
-import { commandsSoFar } from "../../testing/store-costs.ts";
-import { startTestPostgres, startTestRedis } from "../../testing/stores.ts";
+import { copyBundle } from "../../testing/processes/prepared-data.ts";
+import { commandsSoFar } from "../../testing/stores/store-costs.ts";
+import { startTestPostgres, startTestRedis } from "../../testing/stores/stores.ts";
 import { COUNTS_PATH, type ObjectCounts } from "./object-counters.ts";
 
 export const API_KEY = "costs";

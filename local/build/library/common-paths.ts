@@ -13,7 +13,9 @@ const COMMON_PATHS: Readonly<Record<string, string>> = {
   "shared/config":
     "config.ts databases exported-objects location-hint main-redis read-binding redis-stores session-settings signatures split-variables store-choice",
   "shared/client":
-    "abortable cache/ call.ts event-loop-lag header-check json-of methods/ new-id patterns/bloom-sstable patterns/cache-aside patterns/distributed-lock patterns/key-value patterns/leaderboard patterns/value-codec request.ts routes with-lock",
+    "call/call.ts call/header-check call/request call/routes methods/ platform/abortable platform/event-loop-lag platform/new-id platform/sha256",
+  "shared/client/patterns":
+    "bloom-sstable/methods cache-aside/ distributed-lock/lock-errors distributed-lock/methods distributed-lock/with-lock key-value/methods key-value/value-codec leaderboard/ rate-limiting/constant-limit rate-limiting/fail-open",
   "functions/library": "call-endpoint patterns",
   "functions/runtime":
     "assert-env deps durable-object-call isolate-state main-redis new-id wait-until",
@@ -28,7 +30,7 @@ const COMMON_PATHS: Readonly<Record<string, string>> = {
   "functions/rate-limiting":
     "blocked-cache check context exhausted-keys gcra http/caller http/middleware-response http/rate-limit-headers inline/ limiter middleware parse-definition redis/",
   "functions/session-store":
-    "context cookie current-session http/csrf http/env- http/middleware-problems http/request-session lifetime-policy middleware read.ts record redis/keys redis/touch tenants tokens",
+    "context cookie http/csrf http/middleware-problems lifetime-policy middleware/current-session middleware/env- middleware/middleware middleware/request-session middleware/router-patch read.ts record redis/keys redis/touch tenants tokens",
 };
 
 const PREFIXES = Object.entries(COMMON_PATHS).flatMap(([folder, prefixes]) =>

@@ -13,11 +13,11 @@ import { QUIET_WRANGLER_ENV } from "../../command-support/shell-environment.ts";
 import { shellQuote } from "../../command-support/suggest-command.ts";
 import { copyPostgresTemplate } from "../../stack/neon-http/test/temporary-postgres.ts";
 import { derivePageKey } from "../../stack/supervisor/secrets.ts";
-import { launchBrowser } from "../../testing/browser.ts";
-import { moduleWorker, startMiniflare } from "../../testing/miniflare.ts";
-import { copyBundle } from "../../testing/prepared-data.ts";
-import { expectLinesWork, readCodeBlocks } from "../../testing/readme-examples.ts";
-import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
+import { expectLinesWork, readCodeBlocks } from "../../testing/pages/readme-examples.ts";
+import { launchBrowser } from "../../testing/processes/browser.ts";
+import { moduleWorker, startMiniflare } from "../../testing/processes/miniflare.ts";
+import { copyBundle } from "../../testing/processes/prepared-data.ts";
+import { freeBases, type StartedStack, startStack } from "../../testing/processes/started-stack.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
 const ROOT = resolve(import.meta.dirname, "../../..");

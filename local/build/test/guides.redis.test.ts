@@ -9,7 +9,7 @@ import { parse } from "jsonc-parser";
 import { afterAll, beforeAll, expect, inject, it, onTestFinished } from "vitest";
 import { createTestHarness } from "wrangler";
 import { ROOT } from "../../command-support/install-location.ts";
-import { getExpectedOutput, parseExamples } from "../../testing/page-examples.ts";
+import { getExpectedOutput, parseExamples } from "../../testing/pages/page-examples.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
 const SECRETS = [

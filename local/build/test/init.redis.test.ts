@@ -18,9 +18,9 @@ import { readProject, setting } from "../../cli/project/project.ts";
 import { ROOT } from "../../command-support/install-location.ts";
 import { QUIET_WRANGLER_ENV } from "../../command-support/shell-environment.ts";
 import { appInstance } from "../../stack/supervisor/app-instance.ts";
-import { moduleWorker, startMiniflare } from "../../testing/miniflare.ts";
-import { parseAppFiles } from "../../testing/page-examples.ts";
-import { freeBases } from "../../testing/started-stack.ts";
+import { parseAppFiles } from "../../testing/pages/page-examples.ts";
+import { moduleWorker, startMiniflare } from "../../testing/processes/miniflare.ts";
+import { freeBases } from "../../testing/processes/started-stack.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 import { runDev } from "./run-dev.ts";
 

@@ -6,9 +6,13 @@ import { formatWithOptions } from "node:util";
 import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import { ROOT } from "../../command-support/install-location.ts";
-import { moduleWorker, startMiniflare } from "../../testing/miniflare.ts";
-import { buildModules, getExpectedOutput, parseExamples } from "../../testing/page-examples.ts";
-import { repositoryPaths } from "../../testing/repository-files.ts";
+import {
+  buildModules,
+  getExpectedOutput,
+  parseExamples,
+} from "../../testing/pages/page-examples.ts";
+import { moduleWorker, startMiniflare } from "../../testing/processes/miniflare.ts";
+import { repositoryPaths } from "../../testing/rules/repository-files.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
 const OBJECTS = [

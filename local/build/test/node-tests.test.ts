@@ -8,7 +8,7 @@ import { PATTERNS } from "../../../shared/patterns.ts";
 import { writeProject } from "../../cli/init/write-project.ts";
 import { projectFolder } from "../../cli/project/test/project-folder.ts";
 import { MODULES_DIR, ROOT } from "../../command-support/install-location.ts";
-import { readRepositoryFile } from "../../testing/repository-files.ts";
+import { readRepositoryFile } from "../../testing/rules/repository-files.ts";
 import { sharedInstallation } from "./installed-package.ts";
 
 const APP = {

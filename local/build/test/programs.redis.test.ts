@@ -4,8 +4,8 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, inject, it, onTestFinished } from "vitest";
-import { moduleWorker, startMiniflare } from "../../testing/miniflare.ts";
-import { readCodeBlocks } from "../../testing/readme-examples.ts";
+import { readCodeBlocks } from "../../testing/pages/readme-examples.ts";
+import { moduleWorker, startMiniflare } from "../../testing/processes/miniflare.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");

@@ -6,7 +6,7 @@ import { expect, onTestFinished } from "vitest";
 import { ROOT } from "../../command-support/install-location.ts";
 import { QUIET_WRANGLER_ENV } from "../../command-support/shell-environment.ts";
 import { commandLines, descendantPids } from "../../stack/supervisor/processes/process-identity.ts";
-import { freeBases } from "../../testing/started-stack.ts";
+import { freeBases } from "../../testing/processes/started-stack.ts";
 
 /** Runs `dev` until it is stopped, or the test ends. */
 export async function runDev(cwd: string, moreArgs: readonly string[]) {

@@ -10,8 +10,8 @@ import { RUN_STORES_VARIABLE } from "../../cli/project/store-variables.ts";
 import { MODULES_DIR } from "../../command-support/install-location.ts";
 import { QUIET_WRANGLER_ENV } from "../../command-support/shell-environment.ts";
 import { keyHash } from "../../stack/supervisor/secrets.ts";
-import { parseAppFiles, parseExamples } from "../../testing/page-examples.ts";
-import { readRepositoryFile } from "../../testing/repository-files.ts";
+import { parseAppFiles, parseExamples } from "../../testing/pages/page-examples.ts";
+import { readRepositoryFile } from "../../testing/rules/repository-files.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
 const GUIDE = readRepositoryFile("docs/guides/tenants.md");

@@ -15,7 +15,7 @@ import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { type Client, createClient } from "../../../shared/client/index.ts";
 import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
-import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
+import { freeBases, type StartedStack, startStack } from "../../testing/processes/started-stack.ts";
 import { useTempDir } from "../../testing/temp-dir.ts";
 import { type BackupOptions, getFilePath, writeIndex } from "./backup-folder.ts";
 import { exportAll } from "./export-all.ts";

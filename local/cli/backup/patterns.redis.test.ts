@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { beforeAll, describe, type ExpectStatic, inject, it, vi } from "vitest";
 import { type Client, createClient } from "../../../shared/client/index.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
-import { startTestRedis } from "../../testing/stores.ts";
+import { startWorkerProcesses } from "../../testing/processes/worker-processes.ts";
+import { startTestRedis } from "../../testing/stores/stores.ts";
 import { useTempDir } from "../../testing/temp-dir.ts";
-import { startWorkerProcesses } from "../../testing/worker-processes.ts";
 import { createTransfer, type ExportablePattern } from "./patterns/patterns.ts";
 
 const folder = useTempDir();

@@ -6,14 +6,15 @@
  * Every attempt of a write carries the same idempotency key. Otherwise a delayed copy of a batch that clears a store could
  * delete the keys that were restored after it.
  */
-import { type Fetch, pause } from "../../../shared/client/abortable.ts";
-import { call, type Service } from "../../../shared/client/call.ts";
+
+import { call, type Service } from "../../../shared/client/call/call.ts";
+import type { AttemptsInDoubt } from "../../../shared/client/call/request.ts";
+import { isSafeToRetry } from "../../../shared/client/call/retry-rules.ts";
 import type { Client } from "../../../shared/client/index.ts";
 import { DEADLINE_MS_MAX } from "../../../shared/client/limits.ts";
 import { requester } from "../../../shared/client/methods/invoke.ts";
-import { clock, random } from "../../../shared/client/platform.ts";
-import type { AttemptsInDoubt } from "../../../shared/client/request.ts";
-import { isSafeToRetry } from "../../../shared/client/retry-rules.ts";
+import { type Fetch, pause } from "../../../shared/client/platform/abortable.ts";
+import { clock, random } from "../../../shared/client/platform/platform.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { targetFetch } from "../../command-support/target-fetch.ts";
 import { probeUrl, type SendProbe } from "../target/find-target.ts";

@@ -2,7 +2,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
-import { freeBases } from "../../testing/started-stack.ts";
+import { freeBases } from "../../testing/processes/started-stack.ts";
 import { createTempDir } from "../../testing/temp-dir.ts";
 import { certificatesFinding, checkMachine, nodeFinding } from "./checks.ts";
 

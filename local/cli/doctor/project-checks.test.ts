@@ -8,7 +8,7 @@ import { ROOT } from "../../command-support/install-location.ts";
 import { planStack } from "../../stack/supervisor/stack-plan.ts";
 import { addDevVars } from "../../stack/supervisor/worker/dev-vars.ts";
 import { workerBindings } from "../../stack/supervisor/worker/worker-bindings.ts";
-import { freeBases } from "../../testing/started-stack.ts";
+import { freeBases } from "../../testing/processes/started-stack.ts";
 import { secretListCommand } from "../deploy/test/fixture.ts";
 import { withoutGuard } from "../init/project-files.ts";
 import { writeProject } from "../init/write-project.ts";

@@ -7,9 +7,9 @@ import { afterAll, beforeAll, describe, it, onTestFinished } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
 import { identify } from "../../stack/supervisor/processes/process-identity.ts";
 import { sendSql } from "../../stack/supervisor/schema.ts";
-import { copyBundle } from "../../testing/prepared-data.ts";
-import { callControl, callRedis, callSql } from "../../testing/stack-calls.ts";
-import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
+import { copyBundle } from "../../testing/processes/prepared-data.ts";
+import { callControl, callRedis, callSql } from "../../testing/processes/stack-calls.ts";
+import { freeBases, type StartedStack, startStack } from "../../testing/processes/started-stack.ts";
 import { useTempDir } from "../../testing/temp-dir.ts";
 
 /** Only Linux has more than one loopback address. */

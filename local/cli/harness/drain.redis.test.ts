@@ -1,8 +1,8 @@
 import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, expect, inject, it } from "vitest";
 import { type Client, createClient, RetryAfterError } from "../../../shared/client/index.ts";
-import { bundleSource, withLongFirstAttempt } from "../../testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../testing/miniflare.ts";
+import { bundleSource, withLongFirstAttempt } from "../../testing/processes/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../testing/processes/miniflare.ts";
 import { drain } from "./drain.ts";
 
 const DAY_MS = 86_400_000;

@@ -5,12 +5,15 @@
  */
 import type { Invoke } from "../../../shared/client/methods/invoke.ts";
 import { paginate } from "../../../shared/client/methods/pages.ts";
-import type { GroupStats, TopicStats } from "../../../shared/client/patterns/line-streams.ts";
 import {
   GROUP,
   type InFlightMessage,
   TOPIC,
-} from "../../../shared/client/patterns/manage-topic.ts";
+} from "../../../shared/client/patterns/line-streams/manage-topic.ts";
+import type {
+  GroupStats,
+  TopicStats,
+} from "../../../shared/client/patterns/line-streams/methods.ts";
 
 /** How long a group that `drain` does not wait for may take to start on its messages. It may have no consumer at all. */
 const START_TIMEOUT_MS = 2_000;

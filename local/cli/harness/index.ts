@@ -11,10 +11,10 @@ import {
   type TestHarnessOptions,
   unstable_readConfig,
 } from "wrangler";
-import type { Fetch } from "../../../shared/client/abortable.ts";
 import { buildClient } from "../../../shared/client/client.ts";
-import type { Callable } from "../../../shared/client/patterns/bloom-sstable.ts";
+import type { Callable } from "../../../shared/client/patterns/bloom-sstable/methods.ts";
 import type { Kv } from "../../../shared/client/patterns/create-kv.ts";
+import type { Fetch } from "../../../shared/client/platform/abortable.ts";
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";

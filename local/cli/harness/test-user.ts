@@ -1,6 +1,6 @@
 /** @module A visitor, anonymous or signed in, whose requests carry cookies and an `Origin` as a browser's do. */
 import type { TestHarness } from "wrangler";
-import type { InputOf } from "../../../shared/client/call-types.ts";
+import type { InputOf } from "../../../shared/client/call/call-types.ts";
 import type { Kv } from "../../../shared/client/patterns/create-kv.ts";
 import { KvError } from "../../../shared/client/problem.ts";
 

@@ -11,9 +11,9 @@ import { afterAll, assert, beforeAll, describe, it, onTestFinished } from "vites
 import { createClient } from "../../../shared/client/index.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { hostWorker } from "../../stack/supervisor/worker/hosted-worker.ts";
-import { copyBundle } from "../../testing/prepared-data.ts";
-import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
-import { commandsSoFar } from "../../testing/store-costs.ts";
+import { copyBundle } from "../../testing/processes/prepared-data.ts";
+import { freeBases, type StartedStack, startStack } from "../../testing/processes/started-stack.ts";
+import { commandsSoFar } from "../../testing/stores/store-costs.ts";
 import { useTempDir } from "../../testing/temp-dir.ts";
 import { expectEqual, type Fixture } from "./checks/check.ts";
 import { inspectDeployment } from "./deployment.ts";

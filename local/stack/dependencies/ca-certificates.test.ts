@@ -2,7 +2,7 @@ import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { rootCertificates } from "node:tls";
 import { it, onTestFinished } from "vitest";
-import { copyBundle } from "../../testing/prepared-data.ts";
+import { copyBundle } from "../../testing/processes/prepared-data.ts";
 import { createTempDir } from "../../testing/temp-dir.ts";
 import { hostWorker } from "../supervisor/worker/hosted-worker.ts";
 import { certificateEnv } from "./ca-certificates.ts";

@@ -11,7 +11,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "vitest";
-import { AS_WINDOWS } from "../../testing/as-windows.ts";
+import { AS_WINDOWS } from "../../testing/processes/as-windows.ts";
 import { createTempDir } from "../../testing/temp-dir.ts";
 import { findProgram, isAtLeast, parseVersion } from "./programs.ts";
 

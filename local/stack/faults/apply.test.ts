@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { describe, it, onTestFinished } from "vitest";
-import { holdDelays } from "../../testing/hold-delays.ts";
+import { holdDelays } from "../../testing/faults/hold-delays.ts";
 import { refuseConnection, replyWithFaults } from "./apply.ts";
 import { FaultEngine } from "./engine.ts";
 import type { FaultSpec } from "./fault.ts";

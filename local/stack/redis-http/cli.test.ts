@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { Redis } from "@upstash/redis";
 import { describe, it, onTestFinished } from "vitest";
-import { startRedisServer } from "../../testing/redis-server.ts";
+import { startRedisServer } from "../../testing/stores/redis-server.ts";
 import { createTempDir } from "../../testing/temp-dir.ts";
 import { identify } from "../supervisor/processes/process-identity.ts";
 

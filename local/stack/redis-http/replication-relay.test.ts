@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
 import { describe, it, onTestFinished } from "vitest";
-import { startRedisServer } from "../../testing/redis-server.ts";
+import { startRedisServer } from "../../testing/stores/redis-server.ts";
 import { startReplicationRelay } from "./replication-relay.ts";
 
 /** A primary and its replica with a relay between them, in sync. */

@@ -2,7 +2,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import fc from "fast-check";
 import { describe, it, onTestFinished } from "vitest";
-import { freeBases } from "../../testing/started-stack.ts";
+import { freeBases } from "../../testing/processes/started-stack.ts";
 import {
   findFreePortRange,
   REDIS_PORTS,

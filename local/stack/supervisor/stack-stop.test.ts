@@ -10,8 +10,8 @@ import {
 import { delimiter, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { describe, it, onTestFinished } from "vitest";
-import { prepareDataDir } from "../../testing/prepared-data.ts";
-import { freeBases } from "../../testing/started-stack.ts";
+import { prepareDataDir } from "../../testing/processes/prepared-data.ts";
+import { freeBases } from "../../testing/processes/started-stack.ts";
 import { createTempDir } from "../../testing/temp-dir.ts";
 import { redisProgram } from "../dependencies/redis-server.ts";
 import { identify } from "./processes/process-identity.ts";

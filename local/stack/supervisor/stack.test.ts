@@ -17,8 +17,8 @@ import {
   callSql,
   fetchWorkerStatus,
   requireStack,
-} from "../../testing/stack-calls.ts";
-import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
+} from "../../testing/processes/stack-calls.ts";
+import { freeBases, type StartedStack, startStack } from "../../testing/processes/started-stack.ts";
 import { useTempDir } from "../../testing/temp-dir.ts";
 import { readStack, type StackFile, type StackRedis } from "../stack-file.ts";
 import type { PortBases } from "./ports.ts";

@@ -2,8 +2,8 @@
 import { execFileSync } from "node:child_process";
 import { COMMANDS } from "../../cli/commands.ts";
 import { ROOT } from "../../command-support/install-location.ts";
-import { headingAnchor } from "../heading-anchor.ts";
-import { readRepositoryFile, repositoryPaths } from "../repository-files.ts";
+import { headingAnchor } from "../pages/heading-anchor.ts";
+import { readRepositoryFile, repositoryPaths } from "../rules/repository-files.ts";
 import { exportedNames } from "./exported-names.ts";
 import type { CurrentNames } from "./names.ts";
 

@@ -3,8 +3,8 @@ import { statSync } from "node:fs";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import type { Client } from "../../../shared/client/index.ts";
 import { VERSION } from "../../../shared/version.ts";
-import { callRedis } from "../stack-calls.ts";
-import { freeBases, type StartedStack, startStack } from "../started-stack.ts";
+import { callRedis } from "../processes/stack-calls.ts";
+import { freeBases, type StartedStack, startStack } from "../processes/started-stack.ts";
 import { useTempDir } from "../temp-dir.ts";
 import {
   clientOf,

@@ -14,9 +14,9 @@ import { ROOT } from "../../command-support/install-location.ts";
 import { openBuiltIn } from "../../stack/neon-http/built-in/open.ts";
 import type { StackFile } from "../../stack/stack-file.ts";
 import { readSchema } from "../../stack/supervisor/schema.ts";
-import { prepareDataDir } from "../prepared-data.ts";
-import { callSql } from "../stack-calls.ts";
-import { freeBases, startStack } from "../started-stack.ts";
+import { prepareDataDir } from "../processes/prepared-data.ts";
+import { callSql } from "../processes/stack-calls.ts";
+import { freeBases, startStack } from "../processes/started-stack.ts";
 import { type Sample, storeSample } from "./sample.ts";
 
 interface Fixture {

@@ -98,7 +98,7 @@ describe("npm test", () => {
 
   it("gives a property test the same inputs in its rerun", async ({ expect }) => {
     const config = {
-      setupFiles: [join(ROOT, "local/testing/property-seed.ts")],
+      setupFiles: [join(ROOT, "local/testing/runner/property-seed.ts")],
       provide: { propertySeed: inject("propertySeed") },
     };
     const code = `import fc from "fast-check";

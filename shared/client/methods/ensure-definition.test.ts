@@ -1,9 +1,9 @@
 import { beforeEach, describe, it, type Mock } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
-import type { Service } from "../call.ts";
+import type { Service } from "../call/call.ts";
+import type { Input } from "../call/request.ts";
 import { DEFINITION_TTL_MS, REFRESH_RETRY_MS, REFRESH_TIMEOUT_MS } from "../limits.ts";
 import type { Problem } from "../problem.ts";
-import type { Input } from "../request.ts";
 import { ensureDefinition } from "./ensure-definition.ts";
 
 const UNAVAILABLE = {

@@ -12,7 +12,10 @@
 import { asRecord } from "../../kernel/as-record.ts";
 import { tenantNote } from "../../kernel/tenant-names.ts";
 import { warnOnce } from "../../kernel/warnings.ts";
-import type { Service } from "../call.ts";
+import type { Service } from "../call/call.ts";
+import type { Input } from "../call/request.ts";
+import type { ApiResult } from "../call/response.ts";
+import type { Route } from "../call/routes.ts";
 import {
   DEFINITION_TTL_MS,
   DEFINITIONS_MAX,
@@ -20,9 +23,6 @@ import {
   REFRESH_TIMEOUT_MS,
 } from "../limits.ts";
 import type { Problem } from "../problem.ts";
-import type { Input } from "../request.ts";
-import type { ApiResult } from "../response.ts";
-import type { Route } from "../routes.ts";
 import { type Dispatch, dispatcher } from "./invoke.ts";
 import { roundDurations } from "./options.ts";
 

@@ -4,12 +4,12 @@
  * options or result differ from its endpoint's does not compile.
  */
 import type { Operations } from "../api.ts";
-import { call, type Service } from "../call.ts";
-import type { InputOf, TypedCall } from "../call-types.ts";
+import { call, type Service } from "../call/call.ts";
+import type { InputOf, TypedCall } from "../call/call-types.ts";
+import type { Input } from "../call/request.ts";
+import type { ApiResult } from "../call/response.ts";
+import type { Route } from "../call/routes.ts";
 import { KvError } from "../problem.ts";
-import type { Input } from "../request.ts";
-import type { ApiResult } from "../response.ts";
-import type { Route } from "../routes.ts";
 import { needsEscaping, storedName } from "./stored-name.ts";
 import { checkOptions } from "./unknown-options.ts";
 

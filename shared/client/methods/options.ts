@@ -2,7 +2,7 @@
  * @module
  * Prepares the options of a method for its request.
  */
-import type { CallOptions } from "../call-types.ts";
+import type { CallOptions } from "../call/call-types.ts";
 import { checkOptions, rejectConditions } from "./unknown-options.ts";
 
 export interface IdempotentOptions extends CallOptions {

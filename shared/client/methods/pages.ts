@@ -2,7 +2,7 @@
  * @module
  * The result of a method that lists something page by page.
  */
-import type { CallOptions } from "../call-types.ts";
+import type { CallOptions } from "../call/call-types.ts";
 
 /**
  * `await` it for the first page, or iterate with `for await` over the entries of all pages.

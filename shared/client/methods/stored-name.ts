@@ -6,7 +6,7 @@
  * different strings never share a stored name. These names are stored data: never change how they are made.
  */
 import { NAME_LENGTH_MAX, PLAIN_NAME } from "../../kernel/name-rule.ts";
-import { sha256Hex } from "./sha256.ts";
+import { sha256Hex } from "../platform/sha256.ts";
 
 /**
  * Separates the prefix of a long name from its digest. Neither this byte nor the marker for a lone surrogate occurs in

@@ -2,16 +2,13 @@
  * @module
  * The library: the methods of all ten patterns. They are the same inside a Worker and over HTTP; only `service` differs.
  */
-import type { Service } from "../call.ts";
-import type { TypedCall } from "../call-types.ts";
-import type { Route } from "../routes.ts";
-import type { LockService } from "../with-lock.ts";
-import { type BloomSstableApi, bloomSstableApi } from "./bloom-sstable.ts";
-import { type CacheAsideApi, cacheAsideApi } from "./cache-aside.ts";
-import { type DistributedLockApi, distributedLockApi } from "./distributed-lock.ts";
-import { type LeaderboardApi, leaderboardApi } from "./leaderboard.ts";
-import { type LineStreamsApi, lineStreamsApi } from "./line-streams.ts";
-import { type RateLimitingApi, rateLimitingApi } from "./rate-limiting.ts";
+import type { Service } from "../call/call.ts";
+import type { TypedCall } from "../call/call-types.ts";
+import type { Route } from "../call/routes.ts";
+import { type BloomSstableApi, bloomSstableApi } from "./bloom-sstable/methods.ts";
+import { type CacheAsideApi, cacheAsideApi } from "./cache-aside/methods.ts";
+import { type DistributedLockApi, distributedLockApi } from "./distributed-lock/methods.ts";
+import type { LockService } from "./distributed-lock/with-lock.ts";
 import {
   type CoordinatorRingApi,
   coordinatorRingApi,
@@ -19,8 +16,11 @@ import {
   quorumConsistencyApi,
   type ShardingReplicaApi,
   shardingReplicaApi,
-} from "./replicated-keys.ts";
-import { type SessionStoreApi, sessionStoreApi } from "./session-store.ts";
+} from "./key-value/replicated-keys.ts";
+import { type LeaderboardApi, leaderboardApi } from "./leaderboard/methods.ts";
+import { type LineStreamsApi, lineStreamsApi } from "./line-streams/methods.ts";
+import { type RateLimitingApi, rateLimitingApi } from "./rate-limiting/methods.ts";
+import { type SessionStoreApi, sessionStoreApi } from "./session-store/methods.ts";
 
 /**
  * What `patterns(env)` and `createClient` return. Every method throws a `KvError` if its call is rejected or fails.

@@ -8,7 +8,7 @@ import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, beforeEach, describe, it } from "vitest";
 import { createTempDir } from "../../../local/testing/temp-dir.ts";
 
-const THREAD_MODULE = new URL("../heartbeat-thread.ts", import.meta.url).href;
+const THREAD_MODULE = new URL("../platform/heartbeat-thread.ts", import.meta.url).href;
 
 let server: Server;
 let origin: string;

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import {
   startWorkerProcesses,
   type WorkerProcesses,
-} from "../../../local/testing/worker-processes.ts";
+} from "../../../local/testing/processes/worker-processes.ts";
 import { type Client, createClient } from "../index.ts";
 
 const INSTANCE = `kept-${crypto.randomUUID()}`;

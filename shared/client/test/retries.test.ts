@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { SEEDS_MAX } from "../../../local/testing/bug-detection-rate.ts";
 import { seededRandom } from "../../kernel/seeded-random.ts";
-import { call } from "../call.ts";
-import type { Route } from "../routes.ts";
+import { call } from "../call/call.ts";
+import type { Route } from "../call/routes.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

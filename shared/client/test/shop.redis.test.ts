@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
-import { startTestPostgres, type TestPostgres } from "../../../local/testing/stores.ts";
 import {
   startWorkerProcesses,
   type WorkerProcesses,
-} from "../../../local/testing/worker-processes.ts";
+} from "../../../local/testing/processes/worker-processes.ts";
+import { startTestPostgres, type TestPostgres } from "../../../local/testing/stores/stores.ts";
 import { deadlineAfter } from "../../kernel/deadline.ts";
 import { storeTraffic } from "../../kernel/store-calls/store-traffic.ts";
 import { neonDatabase } from "../../postgres/neon.ts";

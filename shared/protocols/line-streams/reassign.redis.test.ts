@@ -9,7 +9,7 @@ import {
 } from "../../../functions/line-streams/test/calls.ts";
 import { createFixture, type Fixture } from "../../../functions/line-streams/test/fixture.ts";
 import { storedKeys } from "../../../functions/line-streams/test/stored-keys.ts";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
+import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
 import { PENDING_MAX } from "./limits.ts";
 
 let fixture: Fixture;

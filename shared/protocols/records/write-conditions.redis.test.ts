@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { clockedRedis } from "../../../local/testing/store-clock.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { clockedRedis } from "../../../local/testing/stores/store-clock.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { seededRandom } from "../../kernel/seeded-random.ts";
 import { defineScript } from "../../redis/script.ts";
 import { conditionArgs, conditionalScript, decodeConditionReply } from "./conditional-script.ts";

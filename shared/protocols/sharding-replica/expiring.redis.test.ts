@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { list, text } from "../../redis/reply.ts";
 import { defineScript } from "../../redis/script.ts";
 import { parseMemberName, withExpiring } from "./expiring.ts";

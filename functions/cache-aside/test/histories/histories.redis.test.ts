@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { ignoreStalls } from "../../../../local/testing/faults/ignore-stalls.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import type { ItemRef } from "../../redis/keys.ts";
 import { createFixture } from "../fixture.ts";

@@ -4,7 +4,7 @@ import {
   type DirectRedis,
   directPostgres,
   directRedis,
-} from "../../../../local/testing/direct-stores.ts";
+} from "../../../../local/testing/stores/direct-stores.ts";
 import schema from "../../postgres/schema.sql";
 import fillSource from "../../redis/fill.lua";
 import { explore } from "./explore.ts";

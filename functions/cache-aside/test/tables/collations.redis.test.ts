@@ -1,7 +1,7 @@
 import { Client } from "pg";
 import { beforeAll, describe, expect, it } from "vitest";
 import { temporaryPostgres } from "../../../../local/stack/neon-http/test/temporary-postgres.ts";
-import { useStarted } from "../../../../local/testing/use-test-stores.ts";
+import { useStarted } from "../../../../local/testing/stores/use-test-stores.ts";
 import type { PostgresPort, PostgresRow } from "../../../../shared/postgres/port.ts";
 import { listItems } from "../../postgres/item-list.ts";
 import schema from "../../postgres/schema.sql";

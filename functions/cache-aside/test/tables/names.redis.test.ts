@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { neonDatabase } from "../../../../shared/postgres/neon.ts";
 import schema from "../../postgres/schema.sql";
 import { createService } from "../service.ts";

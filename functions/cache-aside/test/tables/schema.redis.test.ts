@@ -1,8 +1,8 @@
 import { readFile } from "node:fs/promises";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { directPostgres } from "../../../../local/testing/direct-stores.ts";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
-import { useStarted } from "../../../../local/testing/use-test-stores.ts";
+import { directPostgres } from "../../../../local/testing/stores/direct-stores.ts";
+import { useStarted } from "../../../../local/testing/stores/use-test-stores.ts";
 import { sleep } from "../../../../shared/kernel/time.ts";
 import type { PostgresPort } from "../../../../shared/postgres/port.ts";
 import type { Precondition } from "../../../../shared/protocols/records/write-types.ts";

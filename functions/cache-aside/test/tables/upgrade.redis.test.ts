@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, inject, it } from "vitest";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { encodeEntry } from "../../entry.ts";
 import { loadItem } from "../../postgres/items.ts";
 import { dataKey, type ItemRef } from "../../redis/keys.ts";

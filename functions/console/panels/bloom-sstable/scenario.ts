@@ -1,7 +1,7 @@
 /** @module Writes 10,000 orders, and reads back each one that was acknowledged. Meanwhile the Worker may be killed. */
 import { signal } from "@preact/signals";
 import type { Operations } from "../../../../shared/client/index.ts";
-import { newId } from "../../../../shared/client/new-id.ts";
+import { newId } from "../../../../shared/client/platform/new-id.ts";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { unwrap } from "../../view/unwrap.ts";
 import { countTableReads, MISSING_KEYS, PRESENT_KEYS, type TableReads } from "./lookups.ts";

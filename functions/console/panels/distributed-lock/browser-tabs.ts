@@ -4,7 +4,7 @@
  * window releases nothing, like a crashed process: its lease expires, and the next waiter gets the lock.
  */
 import { signal } from "@preact/signals";
-import { newId } from "../../../../shared/client/new-id.ts";
+import { newId } from "../../../../shared/client/platform/new-id.ts";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { Trace } from "../../demo-runtime/timeline-events.ts";

@@ -4,7 +4,7 @@
  * totals, which would reveal a result that counted twice.
  */
 import { signal } from "@preact/signals";
-import { newId } from "../../../../shared/client/new-id.ts";
+import { newId } from "../../../../shared/client/platform/new-id.ts";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { unwrap } from "../../view/unwrap.ts";
 import { countWrongRanks, type Points, type RankedEntry, withResult } from "./expected-ranking.ts";

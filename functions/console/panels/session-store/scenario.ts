@@ -8,7 +8,7 @@
  * cookie, so it is sent without cookies.
  */
 import { type Signal, signal } from "@preact/signals";
-import { newId } from "../../../../shared/client/new-id.ts";
+import { newId } from "../../../../shared/client/platform/new-id.ts";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { unwrap } from "../../view/unwrap.ts";

@@ -2,7 +2,7 @@
 import {
   METADATA_BYTES_MAX,
   METADATA_CONTENT_TYPE,
-} from "../../../../shared/client/patterns/value-codec.ts";
+} from "../../../../shared/client/patterns/key-value/value-codec.ts";
 import { compactJson, isJson } from "./format-value.ts";
 
 export interface ValueParts {

@@ -1,8 +1,8 @@
 import { beforeEach, describe, it } from "vitest";
-import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
-import { startRedisServer } from "../../../../local/testing/redis-server.ts";
-import { startTestRedis } from "../../../../local/testing/stores.ts";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { ignoreStalls } from "../../../../local/testing/faults/ignore-stalls.ts";
+import { startRedisServer } from "../../../../local/testing/stores/redis-server.ts";
+import { startTestRedis } from "../../../../local/testing/stores/stores.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { readTop } from "../../read-ranking.ts";
 import { ALL_TIME, createCalls } from "../calls.ts";

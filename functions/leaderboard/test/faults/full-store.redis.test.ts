@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { useDirectRedis, useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { useDirectRedis, useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { createOperation } from "../../../../shared/kernel/idempotency.ts";
 import { type BoardDefinition, encodeDefinition, TIES } from "../../board-config.ts";
 import { createBoard, resetBoard } from "../../board-lifecycle.ts";

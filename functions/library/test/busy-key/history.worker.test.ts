@@ -5,10 +5,10 @@
  */
 import { env, waitUntil } from "cloudflare:workers";
 import { expect, inject, it } from "vitest";
-import type { Fetch } from "../../../../shared/client/abortable.ts";
 import { createClient, KvError } from "../../../../shared/client/index.ts";
 import { FIRST_ATTEMPT_TIMEOUT_MS } from "../../../../shared/client/limits.ts";
-import type { Values } from "../../../../shared/client/patterns/key-value.ts";
+import type { Values } from "../../../../shared/client/patterns/key-value/methods.ts";
+import type { Fetch } from "../../../../shared/client/platform/abortable.ts";
 import { History, type PendingCall } from "../../../../shared/histories/history.ts";
 import { checkLinearizable } from "../../../../shared/histories/linearizability.ts";
 import {

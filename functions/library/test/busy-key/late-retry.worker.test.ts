@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from "vitest";
+import type { Input } from "../../../../shared/client/call/request.ts";
+import type { Route } from "../../../../shared/client/call/routes.ts";
 import { SERVICE_DEADLINE_MS_MAX, TRANSIT_MS } from "../../../../shared/client/limits.ts";
 import type { Dispatch } from "../../../../shared/client/methods/invoke.ts";
-import type { Input } from "../../../../shared/client/request.ts";
-import type { Route } from "../../../../shared/client/routes.ts";
 import { DEDUP_ENTRIES_MAX } from "../../../../shared/protocols/records/write-conditions.ts";
 import { clientOf, intercepted, newName, TRANSPORTS } from "../transports.ts";
 import { fillStore } from "./fill-store.ts";

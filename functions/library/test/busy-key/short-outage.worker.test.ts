@@ -3,9 +3,9 @@
  * A write's first attempt times out without reaching a busy key. The key has evicted nothing since, so the retry succeeds.
  */
 import { describe, expect, it } from "vitest";
-import type { Fetch } from "../../../../shared/client/abortable.ts";
 import type { Dispatch } from "../../../../shared/client/methods/invoke.ts";
-import type { Values } from "../../../../shared/client/patterns/key-value.ts";
+import type { Values } from "../../../../shared/client/patterns/key-value/methods.ts";
+import type { Fetch } from "../../../../shared/client/platform/abortable.ts";
 import { DEDUP_ENTRIES_MAX } from "../../../../shared/protocols/records/write-conditions.ts";
 import { clientOf, intercepted, newName, TRANSPORTS } from "../transports.ts";
 import { fillStore } from "./fill-store.ts";

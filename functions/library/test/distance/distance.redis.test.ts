@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { type BuildOptions, build } from "esbuild";
 import type { Miniflare } from "miniflare";
 import { beforeAll, describe, inject, it } from "vitest";
-import { moduleWorker, startMiniflare } from "../../../../local/testing/miniflare.ts";
+import { moduleWorker, startMiniflare } from "../../../../local/testing/processes/miniflare.ts";
 
 type Cost = readonly [trips: number, requests: number];
 

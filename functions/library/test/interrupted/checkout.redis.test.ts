@@ -4,9 +4,16 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { expect, inject, it, onTestFinished } from "vitest";
 import { ROOT } from "../../../../local/command-support/install-location.ts";
-import { bundleSource, withLongFirstAttempt } from "../../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../../local/testing/miniflare.ts";
-import { parseExamples } from "../../../../local/testing/page-examples.ts";
+import { parseExamples } from "../../../../local/testing/pages/page-examples.ts";
+import {
+  bundleSource,
+  withLongFirstAttempt,
+} from "../../../../local/testing/processes/bundle-source.ts";
+import {
+  moduleWorker,
+  QUIET,
+  startMiniflare,
+} from "../../../../local/testing/processes/miniflare.ts";
 
 /** More requests than a checkout makes in a cold isolate. Each death uses up an isolate. */
 const STEPS_MAX = 10;

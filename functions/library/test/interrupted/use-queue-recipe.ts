@@ -6,9 +6,13 @@ import { transform } from "esbuild";
 import { type Miniflare, type Request, Response } from "miniflare";
 import { beforeAll, expect, inject, onTestFinished } from "vitest";
 import { ROOT } from "../../../../local/command-support/install-location.ts";
-import { bundleSource } from "../../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../../local/testing/miniflare.ts";
-import { parseExamples } from "../../../../local/testing/page-examples.ts";
+import { parseExamples } from "../../../../local/testing/pages/page-examples.ts";
+import { bundleSource } from "../../../../local/testing/processes/bundle-source.ts";
+import {
+  moduleWorker,
+  QUIET,
+  startMiniflare,
+} from "../../../../local/testing/processes/miniflare.ts";
 import { createTempDir } from "../../../../local/testing/temp-dir.ts";
 import { createClient } from "../../../../shared/client/index.ts";
 

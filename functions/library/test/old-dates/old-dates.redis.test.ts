@@ -1,7 +1,7 @@
 /** The library in a Worker that has been running for years, without compatibility flags. */
 import { build } from "esbuild";
 import { beforeAll, inject, it, onTestFinished } from "vitest";
-import { moduleWorker, startMiniflare } from "../../../../local/testing/miniflare.ts";
+import { moduleWorker, startMiniflare } from "../../../../local/testing/processes/miniflare.ts";
 import { toClassName } from "../../../../shared/config/exported-objects.ts";
 
 const BINDINGS = [

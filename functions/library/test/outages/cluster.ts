@@ -7,7 +7,7 @@ import { RingRows } from "../../../../durable-objects/coordinator-ring/ring-rows
 import { MaintenanceRows } from "../../../../durable-objects/quorum-consistency/maintenance-rows.ts";
 import { NodeMaintenance } from "../../../../durable-objects/quorum-consistency/node-maintenance.ts";
 import { Directory } from "../../../../durable-objects/sharding-replica/directory.ts";
-import { memorySql } from "../../../../local/testing/memory-sql.ts";
+import { memorySql } from "../../../../local/testing/stores/memory-sql.ts";
 import { deadlineAfter } from "../../../../shared/kernel/deadline.ts";
 import { after } from "../../../../shared/kernel/time.ts";
 import { partitionOf } from "../../../../shared/protocols/coordinator-ring/partition.ts";

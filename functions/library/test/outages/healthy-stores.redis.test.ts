@@ -3,7 +3,7 @@
  * Calls that healthy stores must serve, behind Cloudflare's limit of six connections per request.
  */
 import { beforeAll, describe, expect, inject, it } from "vitest";
-import { directRedis } from "../../../../local/testing/direct-stores.ts";
+import { directRedis } from "../../../../local/testing/stores/direct-stores.ts";
 import type { Kv } from "../../index.ts";
 import { prepareCluster } from "./cluster.ts";
 import { Site } from "./site.ts";

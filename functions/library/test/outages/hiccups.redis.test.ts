@@ -3,7 +3,7 @@
  * A Redis that is slow, drops a connection or is gone for a moment must not fail a call that still has time.
  */
 import { beforeAll, describe, expect, inject, it, vi } from "vitest";
-import { directRedis } from "../../../../local/testing/direct-stores.ts";
+import { directRedis } from "../../../../local/testing/stores/direct-stores.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import { sleep } from "../../../../shared/kernel/time.ts";
 import type { Kv } from "../../index.ts";

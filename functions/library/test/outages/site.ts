@@ -12,9 +12,9 @@ import { storedValue } from "../../../../durable-objects/bloom-sstable/stored-va
 import { TestStore } from "../../../../durable-objects/bloom-sstable/test/store.ts";
 import type { StoreWrite } from "../../../../durable-objects/bloom-sstable/write-types.ts";
 import { createNodes } from "../../../../durable-objects/distributed-lock/redis-node.ts";
-import { memorySql } from "../../../../local/testing/memory-sql.ts";
-import { nodeSql } from "../../../../local/testing/node-sql.ts";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
+import { memorySql } from "../../../../local/testing/stores/memory-sql.ts";
+import { nodeSql } from "../../../../local/testing/stores/node-sql.ts";
 import { createClient } from "../../../../shared/client/index.ts";
 import { asRecord } from "../../../../shared/kernel/as-record.ts";
 import { once } from "../../../../shared/kernel/once.ts";

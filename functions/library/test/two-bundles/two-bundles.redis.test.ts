@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import { type BuildOptions, build } from "esbuild";
 import { beforeAll, describe, it } from "vitest";
-import { startMiniflare } from "../../../../local/testing/miniflare.ts";
-import { startTestRedis, type TestRedis } from "../../../../local/testing/stores.ts";
+import { startMiniflare } from "../../../../local/testing/processes/miniflare.ts";
+import { startTestRedis, type TestRedis } from "../../../../local/testing/stores/stores.ts";
 import { replaceOrThrow } from "../../../../shared/testing/program-edits.ts";
 
 const SESSION_SECRETS = JSON.stringify({ k1: "s".repeat(43) });

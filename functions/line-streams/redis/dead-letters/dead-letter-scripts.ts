@@ -5,7 +5,7 @@ import type { RedisReply } from "../../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../../../shared/redis/reply.ts";
 import { defineScript } from "../../../../shared/redis/script.ts";
 import { decodeConsumer } from "../../identifiers/consumer-name.ts";
-import { messageId, parseMessageId, parseProducedAt } from "../../message-id.ts";
+import { messageId, parseMessageId, parseProducedAt } from "../../identifiers/message-id.ts";
 import discardSource from "./discard.lua";
 import lettersSource from "./list.lua";
 import redriveSource from "./redrive.lua";

@@ -1,9 +1,16 @@
 import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it, vi } from "vitest";
-import { bundleSource, withLongFirstAttempt } from "../../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../../local/testing/miniflare.ts";
-import { countCommands } from "../../../../local/testing/store-costs.ts";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import {
+  bundleSource,
+  withLongFirstAttempt,
+} from "../../../../local/testing/processes/bundle-source.ts";
+import {
+  moduleWorker,
+  QUIET,
+  startMiniflare,
+} from "../../../../local/testing/processes/miniflare.ts";
+import { countCommands } from "../../../../local/testing/stores/store-costs.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 
 const { redis, direct } = useTestStores("redis");
 const PATIENT = { timeout: 20_000, interval: 10 };

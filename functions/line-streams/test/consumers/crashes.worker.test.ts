@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { partitionOfKey } from "../../../../shared/protocols/line-streams/topic-config.ts";
 import { CrashIsolation } from "../../consumers/crash-isolation.ts";
-import { messageId } from "../../message-id.ts";
+import { messageId } from "../../identifiers/message-id.ts";
 import type { Delivery } from "../../poll.ts";
 import { createConsumedTopic, until } from "./fixture.ts";
 

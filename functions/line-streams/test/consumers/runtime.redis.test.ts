@@ -7,10 +7,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
 import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it, vi } from "vitest";
-import { bundleSource } from "../../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../../local/testing/miniflare.ts";
-import { commandsSoFar } from "../../../../local/testing/store-costs.ts";
-import { startTestRedis, type TestRedis } from "../../../../local/testing/stores.ts";
+import { bundleSource } from "../../../../local/testing/processes/bundle-source.ts";
+import {
+  moduleWorker,
+  QUIET,
+  startMiniflare,
+} from "../../../../local/testing/processes/miniflare.ts";
+import { commandsSoFar } from "../../../../local/testing/stores/store-costs.ts";
+import { startTestRedis, type TestRedis } from "../../../../local/testing/stores/stores.ts";
 import { useTempDir } from "../../../../local/testing/temp-dir.ts";
 
 const IS_MEASURING = process.env["MESSAGES"] !== undefined;

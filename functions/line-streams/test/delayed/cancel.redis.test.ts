@@ -1,6 +1,6 @@
 import { beforeEach, describe, inject, it } from "vitest";
-import { createTap } from "../../../../local/testing/redis-interceptor.ts";
-import { withStoreClock } from "../../../../local/testing/store-clock.ts";
+import { createTap } from "../../../../local/testing/faults/redis-interceptor.ts";
+import { withStoreClock } from "../../../../local/testing/stores/store-clock.ts";
 import { callerOperationId, MINUTE_KEY_PREFIX } from "../../../../shared/kernel/idempotency.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { routeCommand } from "../../../../shared/redis/routing.ts";

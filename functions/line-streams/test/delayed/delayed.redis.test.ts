@@ -1,7 +1,7 @@
 import { beforeEach, describe, it } from "vitest";
-import { createTap } from "../../../../local/testing/redis-interceptor.ts";
-import { withStoreClock } from "../../../../local/testing/store-clock.ts";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { createTap } from "../../../../local/testing/faults/redis-interceptor.ts";
+import { withStoreClock } from "../../../../local/testing/stores/store-clock.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { deleteTopic } from "../../delete.ts";
 import { DELAYED_MESSAGES_MAX, produce } from "../../produce.ts";

@@ -1,5 +1,5 @@
 import { beforeEach, describe, inject, it } from "vitest";
-import { withStoreClock } from "../../../../local/testing/store-clock.ts";
+import { withStoreClock } from "../../../../local/testing/stores/store-clock.ts";
 import { deleteTopic } from "../../delete.ts";
 import { produce } from "../../produce.ts";
 import { putTopic, readTopic } from "../../topics.ts";

@@ -1,5 +1,5 @@
 import { beforeEach, describe, inject, it } from "vitest";
-import { withStoreClock } from "../../../../local/testing/store-clock.ts";
+import { withStoreClock } from "../../../../local/testing/stores/store-clock.ts";
 import { callerOperationId } from "../../../../shared/kernel/idempotency.ts";
 import { cancel, type NewMessage, produce } from "../../produce.ts";
 import { type Calls, createCalls, payloadsOf } from "../calls.ts";

@@ -1,7 +1,7 @@
 import { beforeEach, describe, it } from "vitest";
-import { FaultyLink } from "../../../../local/testing/faulty-link.ts";
-import { startTestRedis } from "../../../../local/testing/stores.ts";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { FaultyLink } from "../../../../local/testing/faults/faulty-link.ts";
+import { startTestRedis } from "../../../../local/testing/stores/stores.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { redriveAll } from "../../dead-letters.ts";

@@ -1,5 +1,5 @@
 import { beforeEach, describe, inject, it } from "vitest";
-import { withStoreClock } from "../../../../local/testing/store-clock.ts";
+import { withStoreClock } from "../../../../local/testing/stores/store-clock.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { settle } from "../../acknowledge.ts";

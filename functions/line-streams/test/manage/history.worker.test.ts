@@ -2,7 +2,7 @@
 import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
-import type { SentMessage } from "../../../../shared/client/patterns/line-streams.ts";
+import type { SentMessage } from "../../../../shared/client/patterns/line-streams/methods.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import { RetryAfterError } from "../../consumers/index.ts";
 import { createConsumedTopic, redis } from "../consumers/fixture.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from "vitest";
 import { maintainTopic } from "../../../../durable-objects/line-streams/topic-maintenance.ts";
-import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { useDirectRedis } from "../../../../local/testing/stores/use-test-stores.ts";
 import { FAULTS, withFault } from "../../../../local/testing/write-contract.ts";
 import { deleteGroup } from "../../delete.ts";
 import { putGroup } from "../../groups.ts";

@@ -1,12 +1,12 @@
 /** @module A topic with one group, behind a link that can fail, on a store whose clock the test can advance. */
 import { expect } from "vitest";
-import { FaultyLink } from "../../../../local/testing/faulty-link.ts";
-import { withStoreClock } from "../../../../local/testing/store-clock.ts";
+import { FaultyLink } from "../../../../local/testing/faults/faulty-link.ts";
+import { withStoreClock } from "../../../../local/testing/stores/store-clock.ts";
 import type { GroupDefinition } from "../../../../shared/protocols/line-streams/group-config.ts";
 import type { TopicDefinition } from "../../../../shared/protocols/line-streams/topic-config.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
+import { toDelayedJson } from "../../identifiers/message-id.ts";
 import { type InFlightMessage, listInFlight } from "../../listings.ts";
-import { toDelayedJson } from "../../message-id.ts";
 import { setPaused } from "../../pause.ts";
 import { produce } from "../../produce.ts";
 import { readStats } from "../../stats.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { useDirectRedis } from "../../../../local/testing/stores/use-test-stores.ts";
 import { decodeCursor } from "../../identifiers/cursor.ts";
 import {
   type ListedMessage,

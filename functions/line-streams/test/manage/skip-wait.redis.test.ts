@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { useDirectRedis } from "../../../../local/testing/stores/use-test-stores.ts";
 import { FAULTS, withFault } from "../../../../local/testing/write-contract.ts";
 import { deleteTopic } from "../../delete.ts";
 import { cancel } from "../../produce.ts";

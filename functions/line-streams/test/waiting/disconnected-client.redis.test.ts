@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import {
   startWorkerProcesses,
   type WorkerProcesses,
-} from "../../../../local/testing/worker-processes.ts";
+} from "../../../../local/testing/processes/worker-processes.ts";
 import { createHttpCalls } from "../http-calls.ts";
 
 const KEY = "key";

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { FaultyLink } from "../../../../local/testing/faulty-link.ts";
-import { countCommands } from "../../../../local/testing/store-costs.ts";
-import { useDirectRedis, useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { FaultyLink } from "../../../../local/testing/faults/faulty-link.ts";
+import { countCommands } from "../../../../local/testing/stores/store-costs.ts";
+import { useDirectRedis, useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { consume } from "../../consume.ts";
 import { deleteGroup } from "../../delete.ts";
 import { putGroup, readGroup } from "../../groups.ts";

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { withStoreClock } from "../../../../local/testing/store-clock.ts";
-import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { withStoreClock } from "../../../../local/testing/stores/store-clock.ts";
+import { useDirectRedis } from "../../../../local/testing/stores/use-test-stores.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { WakeAction } from "../../../../shared/protocols/waiting/monitor.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";

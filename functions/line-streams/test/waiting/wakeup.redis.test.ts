@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { FaultyLink } from "../../../../local/testing/faulty-link.ts";
-import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { FaultyLink } from "../../../../local/testing/faults/faulty-link.ts";
+import { useDirectRedis } from "../../../../local/testing/stores/use-test-stores.ts";
 import { deleteTopic } from "../../delete.ts";
 import { ACK, type Calls, createCalls, payloadsOf } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";

@@ -1,10 +1,14 @@
 /** The spans of a Worker in workerd, read back from the trace collector that `wrangler dev` uses. */
 import type { Miniflare } from "miniflare";
 import { afterAll, afterEach, beforeAll, describe, expect, inject, it, vi } from "vitest";
-import { bundleSource } from "../../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../../local/testing/miniflare.ts";
-import { countRoundTrips } from "../../../../local/testing/store-costs.ts";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { bundleSource } from "../../../../local/testing/processes/bundle-source.ts";
+import {
+  moduleWorker,
+  QUIET,
+  startMiniflare,
+} from "../../../../local/testing/processes/miniflare.ts";
+import { countRoundTrips } from "../../../../local/testing/stores/store-costs.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { toClassName } from "../../../../shared/config/exported-objects.ts";
 import { tracer } from "../../../../shared/kernel/trace-hook.ts";
 import { PATTERNS } from "../../../../shared/patterns.ts";

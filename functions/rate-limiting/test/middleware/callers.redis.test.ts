@@ -1,6 +1,6 @@
 import { Hono } from "hono";
 import { describe } from "vitest";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { type RateLimitOptions, rateLimit } from "../../middleware.ts";
 import { createFixture } from "../fixture.ts";
 import { itOnBothStores } from "../stores/both-stores.ts";

@@ -1,6 +1,6 @@
 import { type Context, Hono } from "hono";
 import { beforeEach, describe, inject, it } from "vitest";
-import { createTap } from "../../../../local/testing/redis-interceptor.ts";
+import { createTap } from "../../../../local/testing/faults/redis-interceptor.ts";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import type { InlinePolicies } from "../../inline/inline-policies.ts";
 import { rateLimit } from "../../middleware.ts";

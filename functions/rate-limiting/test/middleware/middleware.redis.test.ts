@@ -1,8 +1,8 @@
 import { type Context, Hono } from "hono";
 import { beforeEach, describe, it } from "vitest";
+import { stoppedTime } from "../../../../local/testing/faults/stopped-time.ts";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
-import { stoppedTime } from "../../../../local/testing/stopped-time.ts";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { sleep } from "../../../../shared/kernel/time.ts";
 import { CHECK_TIMEOUT_MS_MAX, checkByName } from "../../check.ts";
 import type { LimiterContext } from "../../context.ts";

@@ -4,7 +4,7 @@
  */
 import { Hono } from "hono";
 import { describe, inject, it, vi } from "vitest";
-import { createTap } from "../../../../local/testing/redis-interceptor.ts";
+import { createTap } from "../../../../local/testing/faults/redis-interceptor.ts";
 import type { InlinePolicy, InlineQuota } from "../../inline/inline-policies.ts";
 import { rateLimit } from "../../middleware.ts";
 import { createFixture } from "../fixture.ts";

@@ -7,7 +7,7 @@ import { Hono } from "hono";
 import { beforeEach, describe, it, type Mock } from "vitest";
 import { resetIsolate } from "../../../../local/testing/reset-isolate.ts";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import type { InlinePolicy } from "../../inline/inline-policies.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
 import { itOnBothStores } from "../stores/both-stores.ts";

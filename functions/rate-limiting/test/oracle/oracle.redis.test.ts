@@ -1,5 +1,5 @@
 import { describe } from "vitest";
-import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { useDirectRedis } from "../../../../local/testing/stores/use-test-stores.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import { evaluateLevels } from "../../gcra.ts";
 import { createFixture, storeOverride } from "../fixture.ts";

@@ -9,9 +9,9 @@ import {
 } from "../../../../durable-objects/rate-limiting/expected-policy.ts";
 import { STEPS } from "../../../../durable-objects/rate-limiting/operations.ts";
 import { createRows, Rows } from "../../../../durable-objects/rate-limiting/rows.ts";
-import { type MemorySql, memorySql } from "../../../../local/testing/memory-sql.ts";
-import { countRoundTrips } from "../../../../local/testing/store-costs.ts";
-import type { TestRedis } from "../../../../local/testing/stores.ts";
+import { type MemorySql, memorySql } from "../../../../local/testing/stores/memory-sql.ts";
+import { countRoundTrips } from "../../../../local/testing/stores/store-costs.ts";
+import type { TestRedis } from "../../../../local/testing/stores/stores.ts";
 import { createObjectLookup, type ObjectLookup } from "../../../runtime/durable-object-call.ts";
 import type { LimitCounterStub } from "../../durable-object/object-store.ts";
 import { type ConnectionOptions, storeOverride } from "../fixture.ts";

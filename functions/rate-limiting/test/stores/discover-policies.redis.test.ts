@@ -1,6 +1,6 @@
 import { Hono } from "hono";
 import { describe, it } from "vitest";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { patternsOf } from "../../../library/patterns-of.ts";
 import { CHECK_TIMEOUT_MS_MAX } from "../../check.ts";
 import { rateLimit, rateLimiting } from "../../index.ts";

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { hash32 } from "../../../../shared/kernel/encoding/hash32.ts";
 import {
   KEYS_PER_SCAN,

@@ -3,8 +3,8 @@
  * Behaviour specific to the Durable Object store: billing by rows, and checks whose keys are in several objects.
  */
 import { beforeEach, describe, it } from "vitest";
-import { FaultyLink } from "../../../../local/testing/faulty-link.ts";
-import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { FaultyLink } from "../../../../local/testing/faults/faulty-link.ts";
+import { useDirectRedis } from "../../../../local/testing/stores/use-test-stores.ts";
 import { withFault } from "../../../../local/testing/write-contract.ts";
 import { checkByName } from "../../check.ts";
 import { POLICIES_MAX, putPolicy } from "../../policies.ts";

@@ -4,7 +4,7 @@
  * instants, and must return the same replies.
  */
 import { describe, it } from "vitest";
-import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { useDirectRedis } from "../../../../local/testing/stores/use-test-stores.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import type { LimiterContext } from "../../context.ts";
 import { buildLevel, evaluateLevels, toHoldId } from "../../gcra.ts";

@@ -3,7 +3,7 @@
  * Reservations, on both stores. Both clocks stand still until a test moves them.
  */
 import { describe } from "vitest";
-import { useBareRedis } from "../../../../local/testing/use-test-stores.ts";
+import { useBareRedis } from "../../../../local/testing/stores/use-test-stores.ts";
 import { HOLDS_MAX } from "../../../../shared/protocols/rate-limiting/store-operations.ts";
 import { checkByName } from "../../check.ts";
 import { toHoldId } from "../../gcra.ts";

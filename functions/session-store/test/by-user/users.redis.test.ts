@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
-import { withStoreClock } from "../../../../local/testing/store-clock.ts";
-import { countRoundTrips } from "../../../../local/testing/store-costs.ts";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { withStoreClock } from "../../../../local/testing/stores/store-clock.ts";
+import { countRoundTrips } from "../../../../local/testing/stores/store-costs.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { createSession } from "../../create.ts";
 import { type ListedUser, listUsers, type UsersCursor } from "../../user-sessions.ts";
 import { createCalls } from "../calls.ts";

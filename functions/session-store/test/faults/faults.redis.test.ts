@@ -1,7 +1,7 @@
 import { beforeEach, describe, it } from "vitest";
-import { stoppedTime } from "../../../../local/testing/stopped-time.ts";
-import { startTestRedis } from "../../../../local/testing/stores.ts";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { stoppedTime } from "../../../../local/testing/faults/stopped-time.ts";
+import { startTestRedis } from "../../../../local/testing/stores/stores.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { createCalls } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";

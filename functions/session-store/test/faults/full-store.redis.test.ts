@@ -1,6 +1,6 @@
 import { afterEach, describe, it } from "vitest";
-import { stoppedTime } from "../../../../local/testing/stopped-time.ts";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { stoppedTime } from "../../../../local/testing/faults/stopped-time.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { createCalls, nextCookie } from "../calls.ts";
 import { createFixture } from "../fixture.ts";
 

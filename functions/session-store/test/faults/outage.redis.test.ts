@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
-import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
+import { ignoreStalls } from "../../../../local/testing/faults/ignore-stalls.ts";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
-import { startTestRedis } from "../../../../local/testing/stores.ts";
-import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { startTestRedis } from "../../../../local/testing/stores/stores.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { openBrowser } from "../browser.ts";
 import { startIsolate } from "../deployment.ts";
 

@@ -6,11 +6,15 @@ import { transform } from "esbuild";
 import type { Miniflare } from "miniflare";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from "vitest";
-import { launchBrowser } from "../../../../local/testing/browser.ts";
-import { bundleSource } from "../../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../../local/testing/miniflare.ts";
-import { parseExamples } from "../../../../local/testing/page-examples.ts";
-import { readRepositoryFile } from "../../../../local/testing/repository-files.ts";
+import { parseExamples } from "../../../../local/testing/pages/page-examples.ts";
+import { launchBrowser } from "../../../../local/testing/processes/browser.ts";
+import { bundleSource } from "../../../../local/testing/processes/bundle-source.ts";
+import {
+  moduleWorker,
+  QUIET,
+  startMiniflare,
+} from "../../../../local/testing/processes/miniflare.ts";
+import { readRepositoryFile } from "../../../../local/testing/rules/repository-files.ts";
 
 const readExamples = (page: string) =>
   parseExamples(readRepositoryFile(page)).map(({ code }) => code);

@@ -1,6 +1,6 @@
 import { type Context, Hono } from "hono";
 import { beforeEach, describe, inject, it, vi } from "vitest";
-import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
+import { ignoreStalls } from "../../../../local/testing/faults/ignore-stalls.ts";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { type CurrentSession, session, signIn, signInOrThrow } from "../../index.ts";
 import { createFixture } from "../fixture.ts";

@@ -1,10 +1,10 @@
 import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
-import { createTap } from "../../../../local/testing/redis-interceptor.ts";
-import { withStoreClock } from "../../../../local/testing/store-clock.ts";
+import { createTap } from "../../../../local/testing/faults/redis-interceptor.ts";
+import { withStoreClock } from "../../../../local/testing/stores/store-clock.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
-import { CurrentSession } from "../../current-session.ts";
 import { type SessionVariables, session, signIn } from "../../index.ts";
+import { CurrentSession } from "../../middleware/current-session.ts";
 import { createCalls, nextCookie } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
 

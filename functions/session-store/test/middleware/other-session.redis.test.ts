@@ -1,6 +1,6 @@
 import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
-import { stoppedTime } from "../../../../local/testing/stopped-time.ts";
+import { stoppedTime } from "../../../../local/testing/faults/stopped-time.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { type SessionVariables, session, signIn } from "../../index.ts";
 import { createFixture, NEW_SECRET } from "../fixture.ts";

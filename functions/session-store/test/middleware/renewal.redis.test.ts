@@ -5,7 +5,7 @@ import { isolateWide } from "../../../../shared/kernel/isolate-wide.ts";
 import { withLongDeadline } from "../../../http/test/long-deadline.ts";
 import { cookieKeys } from "../../context.ts";
 import { session, sessionStore, withSession, withVisitor } from "../../index.ts";
-import type { Visitor } from "../../with-session.ts";
+import type { Visitor } from "../../middleware/with-session.ts";
 import { createCalls } from "../calls.ts";
 import { createFixture } from "../fixture.ts";
 import { ORIGIN, ownApp } from "../own-app.ts";

@@ -4,12 +4,12 @@
  */
 import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
-import { createTap } from "../../../../local/testing/redis-interceptor.ts";
+import { createTap } from "../../../../local/testing/faults/redis-interceptor.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
-import type { CurrentSession } from "../../current-session.ts";
 import { session, signIn } from "../../index.ts";
 import { SKUS_MAX } from "../../lifetime-policy.ts";
+import type { CurrentSession } from "../../middleware/current-session.ts";
 import { createCalls, nextCookie } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
 

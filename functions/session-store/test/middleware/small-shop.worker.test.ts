@@ -1,7 +1,7 @@
 import { env } from "cloudflare:workers";
 import { Hono } from "hono";
 import { beforeEach, describe, it } from "vitest";
-import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
+import { ignoreStalls } from "../../../../local/testing/faults/ignore-stalls.ts";
 import { inOtherIsolate } from "../../../../shared/testing/other-isolate.ts";
 import { session, signIn } from "../../index.ts";
 import { withPatientSessions } from "../patient-sessions.ts";

@@ -5,9 +5,13 @@
 import type { Miniflare } from "miniflare";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, inject, it } from "vitest";
-import { launchBrowser } from "../../../../local/testing/browser.ts";
-import { bundleSource } from "../../../../local/testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../../local/testing/miniflare.ts";
+import { launchBrowser } from "../../../../local/testing/processes/browser.ts";
+import { bundleSource } from "../../../../local/testing/processes/bundle-source.ts";
+import {
+  moduleWorker,
+  QUIET,
+  startMiniflare,
+} from "../../../../local/testing/processes/miniflare.ts";
 
 const APP = `
 import { Hono } from "hono";

@@ -1,6 +1,6 @@
 import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
-import { type SessionVariables, session } from "../../middleware.ts";
+import { type SessionVariables, session } from "../../middleware/middleware.ts";
 import { createCalls } from "../calls.ts";
 import { createFixture } from "../fixture.ts";
 import { describeWithOtherMiddleware } from "./with-other-middleware.ts";

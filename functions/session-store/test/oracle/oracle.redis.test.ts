@@ -1,5 +1,5 @@
 import { describe, type ExpectStatic, inject, it } from "vitest";
-import { directRedis } from "../../../../local/testing/direct-stores.ts";
+import { directRedis } from "../../../../local/testing/stores/direct-stores.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import { PREDECESSORS_MAX, SESSION_POLICY } from "../../lifetime-policy.ts";
 import { createCalls, nextCookie } from "../calls.ts";

@@ -10,7 +10,7 @@ import { delimiter, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { ROOT } from "../../../command-support/install-location.ts";
 import { QUIET_WRANGLER_ENV } from "../../../command-support/shell-environment.ts";
-import { parseAppFiles } from "../../../testing/page-examples.ts";
+import { parseAppFiles } from "../../../testing/pages/page-examples.ts";
 import { sharedTarball } from "../installed-package.ts";
 import { type App, appId } from "./apps/app.ts";
 

@@ -8,9 +8,9 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { expect, inject, it, onTestFinished } from "vitest";
-import { bundleSource } from "../../../testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../testing/miniflare.ts";
-import { readRepositoryFile } from "../../../testing/repository-files.ts";
+import { bundleSource } from "../../../testing/processes/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../testing/processes/miniflare.ts";
+import { readRepositoryFile } from "../../../testing/rules/repository-files.ts";
 import { createTempDir } from "../../../testing/temp-dir.ts";
 import { sharedTarball } from "../installed-package.ts";
 

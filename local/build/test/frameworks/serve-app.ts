@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { vi } from "vitest";
 import { createTestHarness } from "wrangler";
 import { exitWithThisProcess } from "../../../stack/supervisor/processes/exit-with-parent.ts";
-import { freeBases } from "../../../testing/started-stack.ts";
+import { freeBases } from "../../../testing/processes/started-stack.ts";
 import type { App } from "./apps/app.ts";
 import { frameworkEnv } from "./build-app.ts";
 

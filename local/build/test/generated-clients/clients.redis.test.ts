@@ -9,8 +9,8 @@ import { promisify } from "node:util";
 import { beforeAll, describe, expect, inject, it } from "vitest";
 import { createClient } from "../../../../shared/client/index.ts";
 import { ROOT } from "../../../command-support/install-location.ts";
-import { bundleSource } from "../../../testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../testing/miniflare.ts";
+import { bundleSource } from "../../../testing/processes/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../testing/processes/miniflare.ts";
 import { useTempDir } from "../../../testing/temp-dir.ts";
 
 const PAGE = readFileSync(join(ROOT, "docs/other-languages.md"), "utf8");

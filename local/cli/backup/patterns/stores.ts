@@ -6,7 +6,7 @@
 
 import { randomUUID } from "node:crypto";
 import { originalName } from "../../../../shared/client/methods/stored-name.ts";
-import { clearKeys } from "../../../../shared/client/patterns/clear-keys.ts";
+import { clearKeys } from "../../../../shared/client/patterns/bloom-sstable/clear-keys.ts";
 import { NAME } from "../../../../shared/kernel/name-rule.ts";
 import { isEndpointMissing, ServiceFailed } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";

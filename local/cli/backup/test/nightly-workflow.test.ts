@@ -5,8 +5,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, it } from "vitest";
 import { ROOT } from "../../../command-support/install-location.ts";
-import { bundleSource } from "../../../testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../testing/miniflare.ts";
+import { bundleSource } from "../../../testing/processes/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../testing/processes/miniflare.ts";
 import { createTempDir } from "../../../testing/temp-dir.ts";
 
 const PAGE = readFileSync(join(ROOT, "docs/nightly-backups.md"), "utf8");

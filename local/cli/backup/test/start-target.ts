@@ -2,8 +2,8 @@
 import { hash, randomUUID } from "node:crypto";
 import type { Miniflare } from "miniflare";
 import { ROOT } from "../../../command-support/install-location.ts";
-import { bundleSource } from "../../../testing/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../testing/miniflare.ts";
+import { bundleSource } from "../../../testing/processes/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../testing/processes/miniflare.ts";
 
 export const OPERATOR_KEY = "key-of-the-operator";
 

@@ -25,7 +25,7 @@ import {
   signal,
 } from "../../../stack/supervisor/processes/process-identity.ts";
 import { reservePort } from "../../../stack/supervisor/reserved-ports.ts";
-import { repositoryPaths } from "../../../testing/repository-files.ts";
+import { repositoryPaths } from "../../../testing/rules/repository-files.ts";
 import { useTempDir } from "../../../testing/temp-dir.ts";
 
 const clone = useTempDir();

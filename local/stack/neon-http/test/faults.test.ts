@@ -1,6 +1,6 @@
 import { NeonDbError } from "@neondatabase/serverless";
 import { afterAll, afterEach, beforeAll, describe, it } from "vitest";
-import { holdDelays } from "../../../testing/hold-delays.ts";
+import { holdDelays } from "../../../testing/faults/hold-delays.ts";
 import { type TestEndpoint, testEndpoint } from "./http-fixture.ts";
 
 describe("faults, seen through the unmodified driver", () => {

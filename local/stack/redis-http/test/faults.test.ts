@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, it } from "vitest";
-import { holdDelays } from "../../../testing/hold-delays.ts";
+import { holdDelays } from "../../../testing/faults/hold-delays.ts";
 import { FaultEngine } from "../../faults/engine.ts";
 import type { FaultSpec } from "../../faults/fault.ts";
 import { type Fixture, NODE, startFixture } from "./fixture.ts";

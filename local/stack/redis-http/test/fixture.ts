@@ -4,7 +4,7 @@
  */
 import { Redis as RestClient } from "@upstash/redis";
 import { Redis } from "ioredis";
-import { startRedisServer } from "../../../testing/redis-server.ts";
+import { startRedisServer } from "../../../testing/stores/redis-server.ts";
 import type { FaultEngine } from "../../faults/engine.ts";
 import { type RedisHttp, startRedisHttp } from "../server.ts";
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, it, onTestFinished, vi } from "vitest";
-import { startRedisServer } from "../../../testing/redis-server.ts";
-import { inTime } from "../../../testing/within-deadline.ts";
+import { inTime } from "../../../testing/faults/within-deadline.ts";
+import { startRedisServer } from "../../../testing/stores/redis-server.ts";
 import { RedisConnection } from "../redis-connection.ts";
 import { startRedisHttp } from "../server.ts";
 import { type Fixture, NODE, startFixture } from "./fixture.ts";

@@ -2,7 +2,7 @@ import { mkdirSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
 import { LOCALHOST } from "../../../../shared/config/origins.ts";
-import { freeBases } from "../../../testing/started-stack.ts";
+import { freeBases } from "../../../testing/processes/started-stack.ts";
 import { createTempDir } from "../../../testing/temp-dir.ts";
 import { controlPort } from "../ports.ts";
 import { startControlServer } from "./control-server.ts";

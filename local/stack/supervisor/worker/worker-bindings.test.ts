@@ -3,7 +3,7 @@ import { statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "vitest";
 import { allowsLanHttp } from "../../../../shared/config/origins.ts";
-import { readRepositoryFile } from "../../../testing/repository-files.ts";
+import { readRepositoryFile } from "../../../testing/rules/repository-files.ts";
 import { createTempDir } from "../../../testing/temp-dir.ts";
 import { loadSecrets } from "../secrets.ts";
 import { allRedis, topology } from "../topology.ts";

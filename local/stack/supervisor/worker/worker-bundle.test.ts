@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { describe, it } from "vitest";
-import { copyBundle } from "../../../testing/prepared-data.ts";
+import { copyBundle } from "../../../testing/processes/prepared-data.ts";
 import { createTempDir } from "../../../testing/temp-dir.ts";
 import { bundleWorker, removeOtherBundles, sourcesHash } from "./worker-bundle.ts";
 

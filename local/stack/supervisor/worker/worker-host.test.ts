@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
-import { freeBases } from "../../../testing/started-stack.ts";
+import { freeBases } from "../../../testing/processes/started-stack.ts";
 import { createTempDir } from "../../../testing/temp-dir.ts";
 import { hostWorker } from "./hosted-worker.ts";
 

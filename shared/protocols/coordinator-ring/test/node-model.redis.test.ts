@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { useDirectRedis } from "../../../../local/testing/stores/use-test-stores.ts";
 import { seededRandom } from "../../../kernel/seeded-random.ts";
 import type { Precondition } from "../../records/write-types.ts";
 import type { KeyedRecord, RingRecord } from "../node-interface.ts";

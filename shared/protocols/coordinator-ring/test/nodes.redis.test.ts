@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { recordCommands } from "../../../../local/testing/direct-stores.ts";
-import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { recordCommands } from "../../../../local/testing/stores/direct-stores.ts";
+import { useDirectRedis } from "../../../../local/testing/stores/use-test-stores.ts";
 import { nodeKeys } from "../redis/node-keys.ts";
 import { redisMaintenance } from "../redis/redis-maintenance.ts";
 

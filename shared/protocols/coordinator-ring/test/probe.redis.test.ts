@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { useDirectRedis, useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { useDirectRedis, useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { nodeKeys } from "../redis/node-keys.ts";
 import { redisMaintenance } from "../redis/redis-maintenance.ts";
 

@@ -1,0 +1,36 @@
+/**
+ * @module
+ * A request and its response as the session code sees them, whichever framework serves them. `hono-exchange.ts` and
+ * `plain-exchange.ts` each provide one.
+ */
+import type { Invocation } from "../../http/hono/execution-context.ts";
+import type { RequestOrigin } from "../http/csrf.ts";
+import type { CurrentSession } from "./current-session.ts";
+
+export interface Exchange extends Invocation {
+  readonly req: RequestOrigin;
+  /** The response so far. Until the route has run, it only collects headers. */
+  readonly res: Response;
+  /** Returns the headers of `res`, after copying it if they may be immutable or shared. */
+  writableHeaders(): Headers;
+  /** Replaces `res`, including its headers. */
+  replaceResponse(response: Response): void;
+  /** Makes `session` the request's `session`, and shows it to the routes. */
+  setSession(session: CurrentSession | null): void;
+  /** Receives the `Set-Cookie` headers that have just been put on `res`, the session cookie first. */
+  onCookies?(cookies: readonly string[]): void;
+
+  /** Null if the request has no session, and undefined if nothing has read it, so that nothing would save it either. */
+  readonly session: CurrentSession | null | undefined;
+  /** The `origins` option that has admitted the request. It also applies to a sign-in, as does `deadlineMs`. */
+  origins?: readonly string[] | undefined;
+  deadlineMs?: number | undefined;
+  /** The only tenant whose sessions are admitted, which sign-ins inherit. Null admits none, and undefined admits all. */
+  tenant?: string | null | undefined;
+  /** The cookie of the session that a sign-in has created during the request, as the browser will send it. */
+  createdCookie?: string | undefined;
+  /** Once this is true, nothing saves further changes. */
+  hasRouteReturned?: boolean | undefined;
+  /** The error that has taken the place of the route's response. */
+  rejection?: Error;
+}

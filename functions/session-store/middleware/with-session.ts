@@ -1,0 +1,222 @@
+/**
+ * @module
+ * Sessions in any framework or none: `withSession` where you have the request and the response, and `withVisitor`
+ * where the framework keeps them to itself.
+ */
+import { checkOptions } from "../../../shared/client/methods/unknown-options.ts";
+import { tenantLookup } from "../../http/tenant-option.ts";
+import { assertEnv } from "../../runtime/assert-env.ts";
+import { shouldRenew, withRenewal } from "../http/renewal.ts";
+import { assertCookieStore, type CookieStore, parseSetCookie } from "./cookie-store.ts";
+import type { CurrentSession } from "./current-session.ts";
+import { checkDeadline, contextFromEnv } from "./env-context.ts";
+import { inferRequest } from "./infer-request.ts";
+import { type PlainExchange, plainExchange } from "./plain-exchange.ts";
+import {
+  openSession,
+  preventCaching,
+  requestCookieContext,
+  sendsCookie,
+} from "./request-session.ts";
+import { admitRequest, serveSession } from "./serve-session.ts";
+import { type NewSession, requireNewSession, trySignIn } from "./sign-in.ts";
+import type { SignIn } from "./sign-in-options.ts";
+import { describeThrown, type Thrown } from "./thrown.ts";
+
+/** Whoever sent the request, signed in or not. */
+export interface Visitor {
+  /** The visitor's session, or undefined if they have none or have just signed out. After a sign-in, it is the new session. */
+  readonly session: CurrentSession | undefined;
+  /** Creates a session and adds its cookie to the response, like the `signInOrThrow` function in Hono. */
+  signInOrThrow(user: SignIn): Promise<NewSession>;
+}
+
+export interface WithSessionOptions {
+  /** Origins whose pages may send state-changing requests and open WebSockets, besides the app's own. Default: `SESSION_ORIGINS` in `env`. */
+  readonly origins?: readonly string[] | undefined;
+  /** How long each read or write of the session may take, from 200 to 10,000 ms. Default: 2 s. */
+  readonly deadlineMs?: number | undefined;
+  /**
+   * Whether reading the session postpones its idle timeout. Default: `true`. Pass `false` for requests that a page polls.
+   * Writes and rotations still renew the session.
+   *
+   * An outer `session()` or `withSession` that got the same request object decides instead, and a different value here
+   * logs one warning. Calls of `withVisitor` are independent of each other, so pass it to each.
+   */
+  readonly renew?: boolean | undefined;
+  /**
+   * Returns the tenant that this request is for, as in `session()`. **Without it, the sessions of all tenants are
+   * admitted.** The handler's sign-ins inherit it, but each call of `withSession` and `withVisitor` needs its own, even
+   * behind another. If the function throws, so does the call, and the handler does not run.
+   */
+  readonly tenant?:
+    | (() => string | null | undefined | Promise<string | null | undefined>)
+    | undefined;
+  /**
+   * The framework's cookie store, such as `event.cookies` in SvelteKit. With it, the framework sends a thrown redirect
+   * itself, and an internal `fetch` sees a session that this request has created.
+   */
+  readonly cookies?: CookieStore | undefined;
+}
+
+/**
+ * Runs `handler` with the request's session, saves the fields that it changed, and returns its response with the
+ * session's cookie. It behaves like `session({ optional: true })` in Hono, and responds with the same errors.
+ *
+ * **Always return its result.** If Redis is down or the origin is rejected, `handler` does not run and the result is the
+ * error response, so code after the call is unguarded. Next.js pages and server actions cannot return a response, and
+ * need {@link withVisitor}.
+ *
+ * - No fields are saved if the handler throws, or if its response has a status of 500 or more, which is how frameworks
+ *   report a route that threw.
+ * - Fields that change later, while the response streams, need `await session.save()`.
+ * - A redirect that SvelteKit or Next.js throws is no failure: the fields are saved, and a new cookie is sent.
+ *   A thrown `Response` is returned.
+ * - Next.js's redirect is rethrown, unless the handler signed in or rotated and that session is still open. A failed
+ *   save is then only logged, and deleting the cookie of an ended session needs the option `cookies`.
+ * - An error from a session method becomes its error response. Any other error is rethrown, and then no cookie is sent.
+ *
+ * @param request its body is not read
+ * @param env the Worker's bindings
+ * @example
+ * export default {
+ *   fetch: (request: Request, env: unknown) =>
+ *     withSession(request, env, ({ session }) => new Response(`Hello, ${session?.userId ?? "visitor"}`)),
+ * };
+ */
+export async function withSession(
+  request: Pick<Request, "method" | "url" | "headers">,
+  env: unknown,
+  handler: (visitor: Visitor) => Response | Promise<Response>,
+  options: WithSessionOptions = {},
+): Promise<Response> {
+  assertEnv(env, "withSession(request, env, handler)");
+  checkOptions("withSession", options, ["origins", "cookies", "renew", "tenant"]);
+  const tenant = tenantLookup("withSession", options);
+  const { cookies } = options;
+  if (cookies !== undefined) assertCookieStore(cookies);
+  const exchange = plainExchange(request, env, cookies);
+  const thrown = await withRenewal(request.headers, options.renew, (renew) =>
+    serveVisitor(exchange, handler, { ...options, renew, tenant }),
+  );
+  preventCaching(exchange);
+  if (thrown?.kind === "error") {
+    if (hasNewCookie(exchange)) console.error(COOKIE_NOT_SENT);
+    throw thrown.error;
+  }
+  // A Next.js page may rely on redirect() to stop it, and would render if it got a response instead.
+  if (thrown?.kind === "next-redirect" && !hasNewCookie(exchange)) throw thrown.error;
+  if (thrown === undefined || thrown.kind === "response" || exchange.rejection) return exchange.res;
+  // The framework knows best how to send its redirect, but it needs our cookie, and would let a permanent one be cached.
+  const isInStore = cookies !== undefined && exchange.storeError === undefined;
+  const isPermanent = [301, 308].includes(exchange.res.status);
+  if (sendsCookie(exchange) && (!isInStore || isPermanent)) return exchange.res;
+  throw thrown.error;
+}
+
+const COOKIE_NOT_SENT =
+  "session-store: the handler of withSession() threw, so the new session cookie was not sent. Catch the error in the handler, and return a Response.";
+
+/**
+ * Like `withSession`, for code that has neither a request nor a response, such as a server component or a server action
+ * in Next.js. It returns or throws what `handler` does, and sends the cookie through the framework's cookie store.
+ *
+ * - Changed fields are saved when the handler returns or throws a redirect.
+ * - It cannot see the method, so it checks the origin of every request that has an `Origin` or `Content-Type` header.
+ * - It cannot set `Cache-Control`. Next.js does that for pages and actions; in a route handler, use `withSession`.
+ *
+ * @param request the request's headers, and the framework's cookie store
+ * @param env the Worker's bindings
+ * @throws HTTPException where `withSession` responds with an error, with the same `status` and `code`
+ * @throws the cookie store's error if it rejects the cookie of a sign-in or rotation, as in a server component
+ * @example
+ * const request = { headers: await headers(), cookies: await cookies() };
+ * const userId = await withVisitor(request, env, ({ session }) => session?.userId);
+ */
+export async function withVisitor<Result>(
+  { headers, cookies }: { readonly headers: Pick<Headers, "get">; readonly cookies: CookieStore },
+  env: unknown,
+  handler: (visitor: Visitor) => Result | Promise<Result>,
+  options: Omit<WithSessionOptions, "cookies"> = {},
+): Promise<Result> {
+  assertEnv(env, "withVisitor({ headers, cookies }, env, handler)");
+  checkOptions("withVisitor", options, ["origins", "renew", "tenant"]);
+  const tenant = tenantLookup("withVisitor", options);
+  assertCookieStore(cookies);
+  const exchange = plainExchange(inferRequest(headers, env), env, cookies);
+  let returned: { readonly result: Result } | undefined;
+  const keepResult = async (visitor: Visitor) => {
+    returned = { result: await handler(visitor) };
+    return new Response(null);
+  };
+  // A page's components run concurrently with the same headers, so none of them may decide for the others.
+  const renew = shouldRenew(headers, options.renew);
+  const thrown = await serveVisitor(exchange, keepResult, { ...options, renew, tenant });
+  if (exchange.rejection) throw exchange.rejection;
+  if (hasNewCookie(exchange) && exchange.storeError !== undefined) throw exchange.storeError;
+  if (returned === undefined) throw thrown?.error;
+  return returned.result;
+}
+
+/**
+ * Whether the handler signed in or rotated, and that session is still open. Without this cookie the browser is signed
+ * out, whereas a deletion or a migrated cookie can wait.
+ */
+function hasNewCookie(exchange: PlainExchange): boolean {
+  const session = openSession(exchange);
+  if (session === undefined || session.isLost) return false;
+  return Boolean(exchange.createdCookie ?? session.setCookie(requestCookieContext(exchange)));
+}
+
+/** Leaves the response in `exchange`, and returns what the handler threw. */
+async function serveVisitor(
+  exchange: PlainExchange,
+  handler: (visitor: Visitor) => Response | Promise<Response>,
+  options: Omit<WithSessionOptions, "tenant"> & {
+    readonly tenant: (() => Promise<string | null>) | undefined;
+  },
+): Promise<Thrown | undefined> {
+  checkDeadline(options);
+  const visitor: Visitor = {
+    get session() {
+      return openSession(exchange);
+    },
+    signInOrThrow: async (user) => requireNewSession(exchange, await trySignIn(exchange, [user])),
+  };
+  let thrown: Thrown | undefined;
+  const runHandler = async () => {
+    let response: Response;
+    try {
+      response = await handler(visitor);
+    } catch (error) {
+      thrown = describeThrown(error, exchange.req);
+      response = thrown.response;
+    }
+    exchange.replaceResponse(copyWithCookies(response, exchange.res.headers));
+    return response.status < (thrown ? 400 : 500);
+  };
+  if (admitRequest(exchange, options)) {
+    if (options.tenant) exchange.tenant = await options.tenant();
+    await serveSession(exchange, () => contextFromEnv(exchange), runHandler, options);
+  }
+  await Promise.all(exchange.registrations);
+  return thrown;
+}
+
+/**
+ * Copies a response, whose headers may be immutable or shared between requests, and adds the cookies of `earlier`. The
+ * response's own cookies win: the framework may have added ours from its store, or a later one.
+ */
+function copyWithCookies(response: Response, earlier: Headers): Response {
+  if (typeof response?.status !== "number")
+    throw new TypeError("The handler of withSession() must return a Response.");
+  const copy = new Response(response.body, response);
+  const own = copy.headers.getSetCookie();
+  const missing = earlier.getSetCookie().filter((cookie) => {
+    const { name, domain } = parseSetCookie(cookie);
+    return !own.map(parseSetCookie).some((other) => other.name === name && other.domain === domain);
+  });
+  copy.headers.delete("Set-Cookie");
+  for (const cookie of [...missing, ...own]) copy.headers.append("Set-Cookie", cookie);
+  return copy;
+}

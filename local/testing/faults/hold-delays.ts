@@ -1,0 +1,24 @@
+import { onTestFinished, vi } from "vitest";
+import type { FaultEngine } from "../../stack/faults/engine.ts";
+
+/**
+ * Keeps the delays of faults from starting until the returned function is called or the test ends, so that a test need
+ * not race them.
+ */
+export function holdDelays(faults: FaultEngine): () => void {
+  let resolveReleased = () => {};
+  const released = new Promise<void>((resolve) => {
+    resolveReleased = resolve;
+  });
+  const delay = faults.delay.bind(faults);
+  const held = vi.spyOn(faults, "delay").mockImplementation(async (delayMs, closing) => {
+    if (delayMs > 0) await released;
+    return await delay(delayMs, closing);
+  });
+  const release = () => {
+    held.mockRestore();
+    resolveReleased();
+  };
+  onTestFinished(release);
+  return release;
+}

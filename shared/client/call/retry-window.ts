@@ -1,0 +1,170 @@
+/**
+ * @module
+ * Keeps a retry from repeating a key-value write that the store has applied and then forgotten. A busy key remembers a
+ * write only until about a second after the deadline of its attempt. That second is the margin for transit and clock skew.
+ *
+ * An attempt is in doubt from when it is sent until a response shows that it was not applied. Invariants:
+ * 1. While such an attempt may still be running, a retry ends no later than it does, so the store still remembers it.
+ * 2. A retry that may arrive after such an attempt has ended carries `lateRetry`. Over HTTP, where a request can be
+ *    delayed, that is every retry. The service then writes only if it can prove that no attempt was applied
+ *    (`functions/http/key-value/late-retry.ts`).
+ * 3. On a busy key, that proof needs the attempts' times by the service's clock. Over HTTP, they are counted back from the
+ *    arrival of a response that has the service's time, so any delay makes the attempts seem older.
+ */
+import { asRecord } from "../../kernel/as-record.ts";
+import { CALLER_RESULT_TTL_MS, MINUTE_KEY_PREFIX, MINUTE_MS } from "../../kernel/idempotency.ts";
+import {
+  RETRY_WINDOW_MS_MIN,
+  SERVICE_DEADLINE_MS_MAX,
+  TIMER_SLACK_MS,
+  TRANSIT_MS,
+} from "../limits.ts";
+import { mayBeUnsupported } from "../older-services.ts";
+import { wallClock } from "../platform/platform.ts";
+import { startStopwatch } from "../platform/stopwatch.ts";
+import type { Problem } from "../problem.ts";
+import type { ApiRequest, AttemptsInDoubt } from "./request.ts";
+import type { ApiResult } from "./response.ts";
+import { retryRules } from "./retry-rules.ts";
+
+/** Whether the write could be applied again once a busy key has forgotten it. */
+export function needsRetryWindow(request: ApiRequest): boolean {
+  const { forgetsWhenBusy = false } = retryRules(request.route);
+  // Versions never repeat, so at most one attempt can match.
+  const expectsVersion = (request.headers["If-Match"] || "*") !== "*";
+  const isRetainedForADay = retentionMs(request) === CALLER_RESULT_TTL_MS;
+  return forgetsWhenBusy && !expectsVersion && !isRetainedForADay;
+}
+
+/**
+ * How long a store that is not busy remembers an attempt. Unlimited where a retry does not depend on that, as for locks
+ * and consumers.
+ */
+export function retentionMs({ route, idempotencyKey }: ApiRequest): number {
+  const { forgetsSoon, forgetsWhenBusy, retainsOwnKeys = !forgetsWhenBusy } = retryRules(route);
+  if (forgetsSoon) return MINUTE_MS;
+  if (idempotencyKey === undefined) return Number.POSITIVE_INFINITY;
+  const isOwnKey = !`${idempotencyKey}`.startsWith(MINUTE_KEY_PREFIX);
+  return isOwnKey && retainsOwnKeys ? CALLER_RESULT_TTL_MS : MINUTE_MS;
+}
+
+interface Sender {
+  readonly clock: () => number;
+  readonly isInProcess: boolean;
+  readonly send: (request: ApiRequest, timeoutMs: number) => Promise<ApiResult>;
+}
+
+/** Sends one attempt of a write, and records in `inDoubt` whether it may have been applied. */
+export async function sendInWindow(
+  { clock, isInProcess, send }: Sender,
+  request: ApiRequest,
+  timeoutMs: number,
+  inDoubt: AttemptsInDoubt,
+): Promise<ApiResult> {
+  const sentAtMs = clock();
+  const { leftMs, isLate } = retryWindow(inDoubt, sentAtMs);
+  const allowedMs = Math.min(timeoutMs, leftMs);
+  const durationMs = Math.min(allowedMs, SERVICE_DEADLINE_MS_MAX + TRANSIT_MS);
+  const attempt = { endsAtMs: sentAtMs + durationMs, durationMs, ageMs: startStopwatch(clock) };
+  // A caller that sets `lateRetry` itself has made attempts of unknown age.
+  const { lateRetry, firstSentAt } = request.input.query ?? {};
+  const needsCheck = (isInProcess ? isLate : inDoubt.size > 0) && !lateRetry && !firstSentAt;
+  // Added in advance, because this request may be canceled, and another one may resend the write.
+  inDoubt.add(attempt);
+  let result: ApiResult;
+  if (!needsCheck) result = await send(request, allowedMs);
+  else if (isInProcess)
+    result = await send(withAttemptTimes(request, inDoubt, wallClock()), allowedMs);
+  else
+    result = await retryOverHttp(request, inDoubt, (sent) =>
+      send(sent, sentAtMs + allowedMs - clock()),
+    );
+  const { error } = result;
+  if (error && (error.outcome ?? "not_applied") === "not_applied") inDoubt.delete(attempt);
+  return result;
+}
+
+async function retryOverHttp(
+  request: ApiRequest,
+  inDoubt: AttemptsInDoubt,
+  send: (request: ApiRequest) => Promise<ApiResult>,
+): Promise<ApiResult> {
+  const checked = await send(withQuery(request, { lateRetry: "true" }));
+  if (mayBeUnsupported("lateRetry", checked.error)) return await send(request);
+  const unsettled = unsettledWrites(checked);
+  if (unsettled.length === 0) return checked;
+
+  const { checkedAt } = asRecord(checked.error ?? checked.data);
+  if (typeof checkedAt === "number") {
+    const isAnyKeyBusy = unsettled.some(({ remembersMs }) => remembersMs !== undefined);
+    if (!isAnyKeyBusy) return checked;
+    const resent = await send(withAttemptTimes(request, inDoubt, checkedAt));
+    if (!mayBeUnsupported("firstSentAt", resent.error)) return resent;
+  }
+  // A service of 0.11.0 gets a plain retry, but only while every attempt is still running.
+  return untilFirstEndMs(inDoubt) > 0 ? await send(request) : checked;
+}
+
+/** Returns the results of the writes that a check left unknown. `mset` has one for each item. */
+function unsettledWrites({ error, data }: ApiResult): readonly Partial<Problem>[] {
+  if (error?.code === "retry_too_late") return [error];
+  const { items } = asRecord(data);
+  return Array.isArray(items) ? items.filter(({ outcome }) => outcome === "unknown") : [];
+}
+
+/** @param serviceNowMs a time that the service's clock has already reached */
+function withAttemptTimes(
+  request: ApiRequest,
+  inDoubt: AttemptsInDoubt,
+  serviceNowMs: number,
+): ApiRequest {
+  const oldestMs = Math.max(...[...inDoubt].map(({ ageMs }) => ageMs()));
+  return withQuery(request, {
+    lateRetry: "true",
+    firstSentAt: `${Math.floor(serviceNowMs - oldestMs)}`,
+    firstEndsAt: `${Math.floor(serviceNowMs + untilFirstEndMs(inDoubt))}`,
+  });
+}
+
+function untilFirstEndMs(inDoubt: AttemptsInDoubt): number {
+  return Math.min(...[...inDoubt].map(({ durationMs, ageMs }) => durationMs - ageMs()));
+}
+
+/** Returns how long an attempt that starts now may take, and whether it is a late retry. */
+function retryWindow(
+  inDoubt: AttemptsInDoubt,
+  nowMs: number,
+): { readonly leftMs: number; readonly isLate: boolean } {
+  const running = [...inDoubt].map(({ endsAtMs }) => endsAtMs - nowMs).filter((ms) => ms > 0);
+  return { leftMs: Math.min(...running), isLate: running.length < inDoubt.size };
+}
+
+/** Returns how much longer a retry should wait, if its window would be short and it has more time afterwards. */
+export function waitForWindowMs(
+  inDoubt: AttemptsInDoubt,
+  { retryAtMs, endsAtMs }: { readonly retryAtMs: number; readonly endsAtMs: number },
+): number {
+  const { leftMs } = retryWindow(inDoubt, retryAtMs - TIMER_SLACK_MS);
+  const afterwardsMs = endsAtMs - retryAtMs - leftMs;
+  return leftMs < Math.min(RETRY_WINDOW_MS_MIN, afterwardsMs) ? leftMs : 0;
+}
+
+/**
+ * Whether the last error of a write with an unknown outcome suggests that its key may forget it. The caller's own retry
+ * could then apply it again, or would settle nothing.
+ */
+export function mayBeForgotten(request: ApiRequest, { code, retryable }: Problem): boolean {
+  if (code === "no_answer") return !retryable;
+  if (code === "too_many_ops") return needsRetryWindow(request);
+  const { forgetsWhenBusy = false } = retryRules(request.route);
+  return code === "retry_too_late" || (code === "precondition_failed" && forgetsWhenBusy);
+}
+
+function withQuery(request: ApiRequest, query: Record<string, string>): ApiRequest {
+  const { url, input } = request;
+  return {
+    ...request,
+    url: `${url}${url.includes("?") ? "&" : "?"}${new URLSearchParams(query)}`,
+    input: { ...input, query: { ...input.query, ...query } },
+  };
+}

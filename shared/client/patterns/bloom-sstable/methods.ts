@@ -1,0 +1,308 @@
+/**
+ * @module
+ * `kv.store`: keys in a Durable Object. The methods for single keys are in `../key-value/methods.ts`.
+ */
+import { asRecord } from "../../../kernel/as-record.ts";
+import { toBase64 } from "../../../kernel/encoding/base64.ts";
+import { jsonValue, warnIfNulled } from "../../../kernel/json/opaque-values.ts";
+import type { Service } from "../../call/call.ts";
+import type { CallOptions } from "../../call/call-types.ts";
+import { dispatcher, invoker } from "../../methods/invoke.ts";
+import type { JsonOf } from "../../methods/json-of.ts";
+import { isEmptyList, mapList, roundDurations, splitOptions } from "../../methods/options.ts";
+import { type PageOptions, type Pages, paginate } from "../../methods/pages.ts";
+import { originalName, STORED_PREFIX_LENGTH_MAX, storedPrefix } from "../../methods/stored-name.ts";
+import { badOption, checkOptions, rejectConditions } from "../../methods/unknown-options.ts";
+import { checkRepeatedKeys, resolveCondition } from "../key-value/conditions.ts";
+import type { ListEntry, ListOptions, ListPage } from "../key-value/many-keys.ts";
+import {
+  createValues,
+  fenceHeader,
+  type KeyOptions,
+  type SetOptions,
+  type Values,
+  type WriteOptions,
+} from "../key-value/methods.ts";
+import {
+  BYTES_TYPE,
+  type Codec,
+  copyBytes,
+  type Read,
+  type ValueOf,
+} from "../key-value/value-codec.ts";
+import { type ClearApi, clearKeys } from "./clear-keys.ts";
+import { type DestroyApi, destroyOptions } from "./destroy-store.ts";
+
+export interface BloomSstableApi extends Callable<StoresApi> {
+  /**
+   * Returns a key-value store that lives in one Durable Object and needs no Redis. Its first write creates it. `Stored` is
+   * the type of its values, and is not checked at run time.
+   *
+   * @example
+   * const profiles = kv.store<Profile>("profiles");
+   * await profiles.set(user.id, { theme: "dark" });
+   */
+  store<Stored = unknown>(store: string): Store<Stored>;
+}
+
+export interface StoresApi {
+  /**
+   * Lists the stores that have been written to. `await` it for one page, or use `for await` for all stores.
+   *
+   * @example
+   * for await (const { name, store } of kv.stores()) console.log(name, await store.get("plan"));
+   */
+  stores?<Stored = unknown>(options?: StoresOptions): Pages<StorePage<Stored>, ListedStore<Stored>>;
+}
+
+export interface StoresOptions extends PageOptions {
+  /** List only stores whose name starts with this. */
+  readonly prefix?: string | undefined;
+  /** The size of a page, up to 1,000. Default: 100. */
+  readonly limit?: number | undefined;
+}
+
+export type StorePage<Stored = unknown> = {
+  stores: ListedStore<Stored>[];
+  /** Continues the list. `null` on the last page. */
+  cursor: string | null;
+};
+
+export type ListedStore<Stored = unknown> = {
+  /** The name that `kv.store` takes, or `null` if it was so long that it is stored as a hash. */
+  name: string | null;
+  /** The store itself, even if `name` is `null`. */
+  store: Store<Stored>;
+};
+
+/**
+ * Keeps methods optional for a hand-written fake, but makes them callable without a check. TypeScript does not add
+ * `undefined` to an optional member of a mapped type if the member's type includes `void`.
+ */
+export type Callable<Api> = { [Name in keyof Api]: OrVoid<Required<Api>[Name]> };
+// biome-ignore lint/suspicious/noConfusingVoidType: `undefined` would defeat the purpose.
+type OrVoid<Method> = Method | (Method & void);
+
+export interface Store<Stored = unknown>
+  extends Values<KeyOptions, object, Stored>,
+    Callable<ClearApi & DestroyApi> {
+  /**
+   * Lists keys with their values, sorted by their UTF-8 bytes. `await` it for one page, or use `for await` for all entries.
+   *
+   * @example
+   * const { items, cursor } = await chats.list({ prefix: `${userId}:`, reverse: true, limit: 20 });
+   */
+  list<Value extends JsonOf<Stored> = ValueOf<Stored>>(
+    options?: RangeOptions,
+  ): Pages<ListPage<Read<Value, Stored>>, ListEntry<Read<Value, Stored>>>;
+  /**
+   * Atomically adds to the number under a key, and returns the result. A missing or expired key counts as 0. Throws
+   * `not_a_number` if the key holds something else, and `out_of_range` instead of crossing `min` or `max`.
+   *
+   * @example
+   * const attempts = await kv.store("logins").increment(address, { ttlMs: 60_000 });
+   * const left = await kv.store("stock").increment(sku, { by: -1, min: 0 });
+   */
+  increment(key: string, options?: IncrementOptions): Promise<number>;
+  /**
+   * Writes, deletes and increments up to 1,000 keys atomically. Throws `precondition_failed` if a condition does not hold, or
+   * else the error of a failed increment. An empty batch does nothing, and its `version` is empty.
+   *
+   * A batch throws `bad_body` if it writes a key twice and guards it with `ifUnchanged`, as a transfer to oneself
+   * would. Otherwise the last write wins, and two conditional puts of one key log a warning.
+   *
+   * @example
+   * await stock.batch([{ put: { key: "shop", value: 3, ifAbsent: true } }, { delete: { key: "van" } }]);
+   */
+  batch(
+    operations: readonly BatchOperation<Stored | JsonOf<Stored>>[],
+    options?: BatchOptions,
+  ): Promise<{ version: string }>;
+}
+
+export interface RangeOptions extends ListOptions {
+  /** The lowest key to list (inclusive), also with `reverse`. */
+  readonly start?: string | undefined;
+  /** List only keys below this one (exclusive), also with `reverse`. */
+  readonly end?: string | undefined;
+  /** List in descending order. */
+  readonly reverse?: boolean | undefined;
+}
+
+export interface IncrementOptions
+  extends Pick<WriteOptions, "idempotencyKey" | keyof CallOptions>,
+    Pick<KeyOptions, "held"> {
+  /** The amount to add. A negative amount subtracts. Default: 1. */
+  readonly by?: number | undefined;
+  /** A subtraction whose result would be lower throws `out_of_range`, and changes nothing. Default: no bound. */
+  readonly min?: number | undefined;
+  /** An addition whose result would be higher throws `out_of_range`, and changes nothing. Default: no bound. */
+  readonly max?: number | undefined;
+  /** Sets the key's TTL unless it has one. Later increments do not extend it, so it makes a fixed window. Default: no TTL. */
+  readonly ttlMs?: number | undefined;
+}
+
+export type BatchOperation<Value = unknown> = { put: BatchPut<Value> } | { delete: BatchKey };
+
+export interface BatchPut<Value = unknown> extends BatchKey, Pick<KeyOptions, "ttlMs"> {
+  /** JSON or bytes, up to 256 KiB. */
+  readonly value: Value;
+}
+
+export interface BatchKey extends Pick<SetOptions, "ifUnchanged" | "ifVersion" | "ifAbsent"> {
+  /** Up to 512 bytes. */
+  readonly key: string;
+}
+
+export interface BatchIncrement extends Pick<IncrementOptions, "by" | "min" | "max" | "ttlMs"> {
+  /** Nothing else in the batch may write it. */
+  readonly key: string;
+}
+
+export interface BatchOptions extends CallOptions, Pick<KeyOptions, "held"> {
+  /**
+   * Conditions on keys that the batch depends on, but need not write. Each has exactly one condition, and the batch must
+   * write something. Default: none.
+   *
+   * @example
+   * await forum.batch([{ put: { key: "vote:ann", value: 1 } }], { checks: [{ key: "user:ann", ifUnchanged: user }] });
+   */
+  readonly checks?: readonly BatchKey[] | undefined;
+  /** Counters to change in the same atomic step. A counter's key may be written only once in the batch. Default: none. */
+  readonly increments?: readonly BatchIncrement[] | undefined;
+  /** Identifies the batch, so that retries within a day are applied once. Default: a new key for each call. */
+  readonly idempotencyKey?: string | undefined;
+}
+
+export function bloomSstableApi(service: Service): BloomSstableApi {
+  return {
+    store: <Stored>(store: string) => createStore(service, store) as Store<Stored>,
+    stores: <Stored>(options?: StoresOptions) => listStores<Stored>(service, options),
+  };
+}
+
+function listStores<Stored>(service: Service, options: StoresOptions | undefined) {
+  const open = ({ store: stored }: { readonly store: string }): ListedStore<Stored> => {
+    const name = originalName(stored);
+    const store =
+      name === null
+        ? createStore({ ...service, hasStoredNames: true }, stored)
+        : createStore(service, name);
+    return { name, store: store as Store<Stored> };
+  };
+  const readPage = async (cursor: string | undefined): Promise<StorePage<Stored>> => {
+    // Ignoring a bare prefix would hand every store to a loop that may destroy them.
+    if (options !== undefined && asRecord(options) !== options)
+      throw badOption("stores takes its options as an object, such as { prefix }.");
+    const [call, fields] = splitOptions(options);
+    const query = { ...fields, prefix: toStoredPrefix(fields.prefix), cursor };
+    const page = await invoker(dispatcher(service))("GET /bloom-sstable/stores", {
+      ...call,
+      query,
+    });
+    return { stores: page.stores.map(open), cursor: page.cursor };
+  };
+  return paginate(options?.cursor, readPage, (page) => page.stores);
+}
+
+function toStoredPrefix(prefix = ""): string {
+  if (typeof prefix !== "string") throw badOption("prefix must be a string.");
+  const stored = storedPrefix(prefix);
+  if (stored.length <= STORED_PREFIX_LENGTH_MAX) return stored;
+  throw badOption(
+    `prefix must have at most ${STORED_PREFIX_LENGTH_MAX} characters once it is escaped, because only that much of a long name is stored.`,
+  );
+}
+
+/**
+ * The key of a store's hidden method that lets the adapters read and write values with their own codec instead of JSON.
+ * It is a registered symbol, so that two copies of the package share it.
+ */
+export const WITH_CODEC: unique symbol = /* @__PURE__ */ Symbol.for("edge-kv-patterns.withCodec@1");
+
+const STORE = "/bloom-sstable/stores/{store}";
+
+function createStore(service: Service, store: string): Store {
+  const path = { store };
+  const dispatch = dispatcher(service);
+  const invoke = invoker(dispatch);
+  const keyPath = `${STORE}/keys/{key}` as const;
+  const methods: Store & { [WITH_CODEC]: (codec: Codec) => Values } = {
+    ...createValues(service, keyPath, { store }),
+    [WITH_CODEC]: (codec) => createValues(service, keyPath, { store, codec }),
+    clear: (options) => clearKeys(methods, options),
+
+    async destroy(...args) {
+      await invoke(`DELETE ${STORE}`, { ...destroyOptions(args), path });
+    },
+
+    async increment(key, options) {
+      checkOptions("increment", options, ["by", "min", "max", "ttlMs", "held", "idempotencyKey"]);
+      const [call, { held, ...increment }] = splitOptions(options);
+      const headers = { "Kv-Fence": fenceHeader({ held }) };
+      const input = { ...call, path: { store, key }, headers, body: withFiniteBounds(increment) };
+      return (await invoke(`POST ${STORE}/keys/{key}/increment`, input)).value;
+    },
+
+    async batch(operations, options) {
+      checkOptions("batch", options, ["checks", "increments", "held", "idempotencyKey"], (name) =>
+        anyLacks(operations, name),
+      );
+      const increments = mapList(options?.increments ?? [], (increment) => {
+        rejectConditions("increment", increment);
+        return withFiniteBounds(roundDurations(increment));
+      });
+      const checks = mapList(options?.checks ?? [], resolveCondition);
+      const hasChecks = !isEmptyList(checks);
+      const hasIncrements = !isEmptyList(increments);
+      if (isEmptyList(operations) && !hasIncrements && !hasChecks) return { version: "" };
+      const headers = { "Kv-Fence": fenceHeader(options) };
+      const body = {
+        operations: mapList(operations, toWire),
+        ...(hasIncrements && { increments }),
+        ...(hasChecks && { checks }),
+      };
+      checkRepeatedKeys(operations, options?.checks);
+      const [call] = splitOptions(options);
+      return await invoke(`POST ${STORE}/batch`, { ...call, path, headers, body });
+    },
+  };
+  return methods;
+}
+
+/** Omits a bound that means "unlimited", because JSON has no infinity. */
+function withFiniteBounds<Fields extends object>(increment: Fields): Fields {
+  const { min, max } = asRecord(increment);
+  return {
+    ...increment,
+    ...(min === -Infinity && { min: undefined }),
+    ...(max === Infinity && { max: undefined }),
+  };
+}
+
+/** JavaScript callers can pass anything, which the service rejects. */
+function isPut(operation: BatchOperation): operation is { put: BatchPut } {
+  return Boolean(asRecord(operation)["put"]);
+}
+
+/** Whether any operation could have this option but does not. Only `ifVersion` is also meant for deletes. */
+function anyLacks(operations: readonly BatchOperation[], name: string): boolean {
+  const lacks = (operation: BatchOperation) => {
+    const { put, delete: target = put } = asRecord(operation);
+    return (isPut(operation) || name === "ifVersion") && asRecord(target)[name] === undefined;
+  };
+  return Array.isArray(operations) && operations.some(lacks);
+}
+
+function toWire(operation: BatchOperation) {
+  rejectConditions("An operation", operation);
+  if (!isPut(operation)) return { ...operation, delete: resolveCondition(operation?.delete) };
+  const put = resolveCondition(operation.put);
+  checkOptions("put", put, ["key", "value", "ttlMs", "ifUnchanged", "ifVersion", "ifAbsent"]);
+  warnIfNulled(put.value);
+  const bytes = copyBytes(put.value);
+  const content = bytes
+    ? { value: undefined, valueBase64: toBase64(bytes), contentType: BYTES_TYPE }
+    : { value: jsonValue("The value", put.value) };
+  return { ...operation, put: { ...roundDurations(put), ...content } };
+}

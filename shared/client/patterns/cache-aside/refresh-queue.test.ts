@@ -1,0 +1,99 @@
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { seededRandom } from "../../../kernel/seeded-random.ts";
+import { awaitTurn } from "./refresh-queue.ts";
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** Queues the refreshes of a new request, each of which runs until the test ends it. */
+async function queue(count: number, { key = "", random = seededRandom(1) } = {}) {
+  const request = {};
+  const started = new Map<number, () => void>();
+  const dropped: number[] = [];
+  for (let n = 0; n < count; n += 1) {
+    void awaitTurn(request, key || `${n}`, random).then((end) =>
+      end ? started.set(n, end) : dropped.push(n),
+    );
+  }
+  await vi.advanceTimersByTimeAsync(0);
+  return { started, dropped };
+}
+
+it("runs two hanging refreshes, then five, and replaces them only after five minutes", async () => {
+  const { started } = await queue(20);
+  const counts = [];
+  for (const ms of [4_999, 1, 294_999, 1]) {
+    await vi.advanceTimersByTimeAsync(ms);
+    counts.push(started.size);
+  }
+  expect(counts).toEqual([2, 5, 5, 7]);
+});
+
+it("starts one refresh for each that ends, and leaves no timer behind", async () => {
+  const { started } = await queue(5);
+  const counts = [];
+  for (const end of started.values()) {
+    end();
+    end();
+    await vi.advanceTimersByTimeAsync(0);
+    counts.push(started.size);
+  }
+  expect(counts).toEqual([3, 4, 5, 5, 5]);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+it("holds back all but 16 quick refreshes for five seconds, once per request", async () => {
+  const [request, random] = [{}, seededRandom(1)];
+  let finished = 0;
+  const refresh = async () => {
+    (await awaitTurn(request, crypto.randomUUID(), random))?.();
+    finished += 1;
+  };
+  for (let n = 0; n < 60; n += 1) {
+    void refresh();
+    await vi.advanceTimersByTimeAsync(10);
+  }
+  expect(finished).toBe(16);
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(finished).toBe(60);
+
+  void refresh();
+  await vi.advanceTimersByTimeAsync(0);
+  expect(finished).toBe(61);
+});
+
+it("reaches every value of a page, even if no request gets past its first two", async () => {
+  const [random, reached] = [seededRandom(1), new Set<number>()];
+  for (let visit = 0; visit < 40; visit += 1)
+    for (const n of (await queue(8, { random })).started.keys()) reached.add(n);
+  expect(reached.size).toBe(8);
+});
+
+it("lets 32 refreshes with one key share a turn, until the last has ended", async () => {
+  const { started } = await queue(70, { key: "items" });
+  for (const end of [...started.values()].slice(0, 32)) {
+    expect(started.size).toBe(64);
+    end();
+    await vi.advanceTimersByTimeAsync(0);
+  }
+  expect(started.size).toBe(70);
+});
+
+it("drops what does not fit into the queue", async () => {
+  expect((await queue(1_003)).dropped).toHaveLength(3);
+});
+
+it("counts the refreshes of two copies of the package together", async () => {
+  const [span, onTurn] = [{}, vi.fn()];
+  const runtime = { tracing: { getActiveSpan: () => span } };
+  for (const bundle of ["entry", "site"]) {
+    vi.resetModules();
+    const { requestFinder } = await import("../../../kernel/batching/current-request.ts");
+    const copy = await import("./refresh-queue.ts");
+    const request = await requestFinder(() => runtime)();
+    for (const id of [1, 2, 3])
+      void copy.awaitTurn(request, `${bundle} ${id}`, seededRandom(1)).then(onTurn);
+  }
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(onTurn).toHaveBeenCalledTimes(5);
+});

@@ -1,0 +1,42 @@
+/**
+ * @module
+ * `kv.lock`: mutual exclusion. `./with-lock.ts` acquires, renews and releases the lease.
+ */
+import { type HeldLock, type LockOptions, type LockService, withLock } from "./with-lock.ts";
+
+export interface DistributedLockApi {
+  /**
+   * Waits for a lock, runs `work` while renewing the lease, releases the lock, and returns the result of `work`. A name can be
+   * any string. With a list of up to 8 names, it acquires all of them or none. Inside `work`, take further locks with `held.lock`.
+   *
+   * With an empty list, `work` runs without a lock.
+   *
+   * An empty name throws `bad_name`. A space allows 100,000 locks held in the last 30 s (`too_many_locks`), and 1,000,000
+   * calls finished in the last 5 minutes (`too_many_finished_requests`).
+   *
+   * When a holder dies and `ttlMs` is a second or more, the next caller waits an extra tenth of `ttlMs` after the lease
+   * has expired, at most 5 s.
+   *
+   * A call that waits for several locks reserves nothing at first, so that one long-held lock does not block the rest,
+   * and other callers can overtake it. Once it has seen each of its locks become free, it reserves them in turn until
+   * it has them all. Allow a `waitMs` of several times the usual hold time.
+   *
+   * @example
+   * await kv.lock(`checkout:${user.id}`, async (held) => {
+   *   await charge(cart, { signal: held.signal });
+   * }, { waitMs: 5_000 });
+   */
+  lock<Result>(
+    name: string | readonly string[],
+    work: (held: HeldLock) => Result | Promise<Result>,
+    options?: LockOptions,
+  ): Promise<Result>;
+}
+
+export function distributedLockApi(service: LockService): DistributedLockApi {
+  return {
+    lock(name, work, { space = "main", waitMs = Infinity, ...options } = {}) {
+      return withLock(service, { ...options, space, name }, work, waitMs);
+    },
+  };
+}

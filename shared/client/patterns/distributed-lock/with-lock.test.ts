@@ -1,0 +1,635 @@
+import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
+import { LockLost, LockRefused } from "./lock-errors.ts";
+import { type HeldLock, type LockService, withLock } from "./with-lock.ts";
+
+const OPTIONS = { space: "garden", name: "hose", owner: "ann", ttlMs: 100 };
+const GRANT = { lease: "l", fence: 7, redisKeys: ["k"], waitedMs: 0, expiresInMs: 100 };
+
+type Answer = () => unknown;
+const json = (body: unknown, status = 200): Response => Response.json(body, { status });
+
+/** A service that returns each path's responses in order, and then repeats the last one. */
+function serviceWith(answers: Readonly<Record<string, readonly Answer[]>>) {
+  const asked: { readonly url: string; readonly body: Record<string, unknown> }[] = [];
+  const times = new Map<string, number>();
+  const service: LockService = {
+    url: "http://x/",
+    key: "key",
+    fetch(url, init) {
+      asked.push({ url, body: JSON.parse(String(init.body)) });
+      const path = url.slice(url.lastIndexOf("/") + 1);
+      const time = times.get(path) ?? 0;
+      times.set(path, time + 1);
+      const known = answers[path] ?? [() => json({})];
+      return known[Math.min(time, known.length - 1)]?.() as Promise<Response>;
+    },
+    clock: () => Date.now(),
+    random: () => 0,
+  };
+  return { service, asked };
+}
+
+const untilAborted = (signal: AbortSignal) =>
+  new Promise((resolve) => signal.addEventListener("abort", () => resolve(signal.reason)));
+
+/** The ways in which `fetch` may fail to respond. */
+const FAILURES: readonly (readonly [name: string, Answer])[] = [
+  [
+    "throws",
+    () => {
+      throw new Error("broken");
+    },
+  ],
+  ["rejects", () => Promise.reject(new TypeError("fetch failed"))],
+  ["never settles, and ignores its signal", () => new Promise(() => {})],
+  [
+    "rejects when nobody listens any more",
+    () => new Promise((_, reject) => setTimeout(reject, 60)),
+  ],
+  ["returns nothing", () => undefined],
+  ["returns HTML", () => new Response("<h1>Bad gateway</h1>", { status: 502 })],
+  ["returns null as JSON", () => json(null)],
+  ["returns an empty grant", () => json({})],
+];
+
+// Time jumps to the next timer whenever nothing else can go on.
+beforeEach(() => void vi.useFakeTimers().setTimerTickMode("nextTimerAsync"));
+afterEach(() => void vi.useRealTimers());
+
+describe("a wait with a limit", () => {
+  const held = (ms: number) => async () => {
+    await new Promise((resolve) => setTimeout(resolve, ms));
+    return json({ code: "held", retryable: true, retryAfterMs: 0 }, 423);
+  };
+  const lost = () => Promise.reject(new TypeError("fetch failed"));
+
+  it("requests no more than the remaining time", async ({ expect }) => {
+    const { service, asked } = serviceWith({ acquire: [held(30_000), held(15_000)] });
+    await expect(withLock(service, OPTIONS, () => {}, 45_000)).rejects.toMatchObject({
+      code: "held",
+    });
+    expect(asked.map(({ body }) => body["waitMs"])).toEqual([30_000, 15_000]);
+  });
+
+  it("of 0 still gets a lock whose grant was lost in transit", async ({ expect }) => {
+    const { service, asked } = serviceWith({ acquire: [lost, () => json(GRANT)] });
+    expect(await withLock(service, OPTIONS, ({ proof }) => proof, 0)).toBe("garden/hose/7");
+    expect(asked[1]?.body).toEqual(asked[0]?.body);
+  });
+
+  it("ends if the service asks for a longer pause, and reports a lost response", async ({
+    expect,
+  }) => {
+    const problem = { code: "durable_object_unavailable", retryable: true, retryAfterMs: 10_000 };
+    const overloaded = () => json({ ...problem, status: 503, outcome: "not_applied" }, 503);
+    const { service, asked } = serviceWith({ acquire: [lost, overloaded] });
+    await expect(withLock(service, OPTIONS, () => {}, 0)).rejects.toMatchObject({
+      ...problem,
+      outcome: "unknown",
+    });
+    expect(asked).toHaveLength(2);
+  });
+
+  it("ends if the service stays unavailable, however long the limit is", async ({ expect }) => {
+    const { service, asked } = serviceWith({ acquire: [lost] });
+    await expect(withLock(service, OPTIONS, () => {}, Infinity)).rejects.toMatchObject({
+      code: "no_answer",
+    });
+    expect(asked).toHaveLength(6);
+  });
+});
+
+describe("a lease of one second", () => {
+  it.for([250, 450])("is kept at a round-trip time of %i ms", async (roundTripMs, { expect }) => {
+    const ttlMs = 1_000;
+    const lease = { ...GRANT, waitedMs: roundTripMs, expiresInMs: ttlMs - roundTripMs };
+    const far = () => new Promise((resolve) => setTimeout(resolve, roundTripMs, json(lease)));
+    const { service } = serviceWith({ acquire: [far], heartbeat: [far] });
+    const isLost = await withLock(service, { ...OPTIONS, ttlMs }, async ({ signal }) => {
+      await new Promise((resolve) => setTimeout(resolve, 4 * ttlMs));
+      return signal.aborted;
+    });
+    expect(isLost).toBe(false);
+  });
+});
+
+describe("a lease of three seconds", () => {
+  const ttlMs = 3_000;
+  const renewed = () => json({ ...GRANT, expiresInMs: ttlMs });
+  const lost = () => new Promise(() => {});
+  const slow = () => new Promise((resolve) => setTimeout(resolve, 900, renewed()));
+
+  it.for([
+    ["two lost heartbeats", [lost, lost, renewed]],
+    ["a lost heartbeat and then slow ones", [lost, slow]],
+  ] as const)("is kept through %s", async ([, heartbeat], { expect }) => {
+    const { service } = serviceWith({ acquire: [renewed], heartbeat });
+    const isLost = await withLock(service, { ...OPTIONS, ttlMs }, async ({ signal }) => {
+      await new Promise((resolve) => setTimeout(resolve, 2 * ttlMs));
+      return signal.aborted;
+    });
+    expect(isLost).toBe(false);
+  });
+});
+
+describe("`held.lock`", () => {
+  const long = () => json({ ...GRANT, expiresInMs: 3_600_000 });
+  const short = () => json(GRANT);
+  const heartbeat = [() => json({ code: "not_held", retryable: false, status: 409 }, 409)];
+
+  it("inherits the owner and the space, at any depth", async ({ expect }) => {
+    const { service, asked } = serviceWith({ acquire: [long] });
+    const proofs = await withLock(service, OPTIONS, (outer) =>
+      outer.lock("pump", (inner) =>
+        inner.lock("saw", ({ proof }) => [inner.proof, proof], { space: "shed" }),
+      ),
+    );
+    expect(proofs).toEqual(["garden/pump/7", "shed/saw/7"]);
+    expect(asked.slice(0, 3).map(({ body }) => body["owner"])).toEqual(["ann", "ann", "ann"]);
+  });
+
+  it("stops waiting when the outer lock is lost", async ({ expect }) => {
+    const { service } = serviceWith({ acquire: [short, () => new Promise(() => {})], heartbeat });
+    const nested = withLock(service, OPTIONS, ({ lock }) => lock("pump", () => "worked"));
+    await expect(nested).rejects.toBeInstanceOf(LockLost);
+  });
+
+  it("aborts the inner signal when the outer lock is lost", async ({ expect }) => {
+    const { service } = serviceWith({ acquire: [short, long], heartbeat });
+    const startedMs = Date.now();
+    const reason = await withLock(service, OPTIONS, ({ lock }) =>
+      lock("pump", ({ signal }) => untilAborted(signal)),
+    );
+    expect(reason).toBeInstanceOf(LockLost);
+    expect(Date.now() - startedMs).toBeLessThan(OPTIONS.ttlMs);
+  });
+
+  it("lets its own signal end the wait, but not the work", async ({ expect }) => {
+    const { service } = serviceWith({ acquire: [long] });
+    const wait = new AbortController();
+    await withLock(service, OPTIONS, async ({ lock }) => {
+      const work = ({ signal }: HeldLock) => {
+        wait.abort("enough");
+        return signal.aborted;
+      };
+      expect(await lock("pump", work, { signal: wait.signal })).toBe(false);
+      await expect(lock("pump", work, { signal: wait.signal })).rejects.toBe("enough");
+    });
+  });
+});
+
+describe("`withLock`", () => {
+  it("does not retry with an API key that cannot be sent, or reveal it", async ({ expect }) => {
+    const { service, asked } = serviceWith({ acquire: [() => json(GRANT)] });
+    await expect(withLock({ ...service, key: "se\ncret" }, OPTIONS, () => {})).rejects.toThrow(
+      /^bad_header: header.Authorization must not contain line breaks or other control characters.$/,
+    );
+    expect(asked).toEqual([]);
+  });
+
+  for (const [name, fails] of FAILURES) {
+    it(`aborts the work's signal when \`fetch\` ${name}`, async ({ expect }) => {
+      const acquire = [() => json(GRANT)];
+      const { service } = serviceWith({ acquire, heartbeat: [fails], release: [fails] });
+      const reason = await withLock(service, OPTIONS, ({ signal }) => untilAborted(signal));
+      expect(reason).toBeInstanceOf(LockLost);
+    });
+  }
+
+  it("retries after unusable responses", async ({ expect }) => {
+    const answers = FAILURES.filter(([name]) => !name.startsWith("never")).map(
+      ([, fails]) => fails,
+    );
+    const { service, asked } = serviceWith({ acquire: [...answers, () => json(GRANT)] });
+    expect(await withLock(service, OPTIONS, async ({ fence }) => fence)).toBe(GRANT.fence);
+    expect(asked).toHaveLength(answers.length + 2);
+  });
+
+  it("resends the same request after a wait times out", async ({ expect }) => {
+    const held = () => json({ code: "held", retryable: true, retryAfterMs: 1 }, 423);
+    const { service, asked } = serviceWith({ acquire: [held, held, () => json(GRANT)] });
+    await withLock(service, OPTIONS, async () => {});
+    const requests = asked.filter(({ url }) => url.endsWith("/acquire"));
+    expect(requests).toHaveLength(3);
+    expect(new Set(requests.map(({ body }) => body["requestId"])).size).toBe(1);
+  });
+
+  it("puts any space and name into one segment of the path", async ({ expect }) => {
+    const { service, asked } = serviceWith({ acquire: [() => json(GRANT)] });
+    await withLock(service, { ...OPTIONS, space: "a/b", name: "c?d#e" }, async () => {});
+    const root = "http://x/distributed-lock/a%3D2Fb";
+    const urls = [`${root}/acquire`, `${root}/locks/c%3D3Fd%3D23e/release`];
+    expect(asked.map(({ url }) => url)).toEqual(urls);
+  });
+
+  it("requests several locks together, and then addresses them by the first name", async ({
+    expect,
+  }) => {
+    const acquire = [() => json({ ...GRANT, redisKeys: ["k", "other"] })];
+    const { service, asked } = serviceWith({ acquire });
+    const held = await withLock(service, { ...OPTIONS, name: ["b", "a"] }, async (told) => told);
+    expect(held).toMatchObject({ fence: GRANT.fence, redisKey: "k" });
+    const root = "http://x/distributed-lock/garden";
+    expect(asked.map(({ url }) => url)).toEqual([`${root}/acquire`, `${root}/locks/b/release`]);
+    expect(asked[0]?.body["locks"]).toEqual(["b", "a"]);
+  });
+
+  it("reports the reason for a rejection by the service or a proxy", async ({ expect }) => {
+    const refused = {
+      code: "bad_body",
+      detail: "body.ttlMs must be at least 100.",
+      retryable: false,
+    };
+    const { service } = serviceWith({ acquire: [() => json(refused, 400)] });
+    await expect(withLock(service, OPTIONS, async () => {})).rejects.toThrow(
+      /bad_body.*at least 100/,
+    );
+    const page = () => new Response("<h1>Not found</h1>", { status: 404 });
+    const other = withLock(serviceWith({ acquire: [page] }).service, OPTIONS, async () => {});
+    await expect(other).rejects.toBeInstanceOf(LockRefused);
+    await expect(other).rejects.toThrow(/status 404.*"<h1>Not found/);
+  });
+
+  it("passes the reason of the caller's signal on, while waiting and while working", async ({
+    expect,
+  }) => {
+    const { service } = serviceWith({
+      acquire: [() => new Promise(() => {})],
+    });
+    const waiting = new AbortController();
+    const gone = withLock(service, { ...OPTIONS, signal: waiting.signal }, async () => {});
+    waiting.abort("enough");
+    await expect(gone).rejects.toBe("enough");
+    const working = new AbortController();
+    const lasting = serviceWith({
+      acquire: [() => json({ ...GRANT, expiresInMs: 60_000 })],
+    }).service;
+    const told = withLock(lasting, { ...OPTIONS, signal: working.signal }, ({ signal }) => {
+      const reason = untilAborted(signal);
+      working.abort("enough");
+      return reason;
+    });
+    expect(await told).toBe("enough");
+  });
+
+  it("leaves no listener on a signal that outlives it", async ({ expect }) => {
+    const { signal } = new AbortController();
+    const added = vi.spyOn(signal, "addEventListener");
+    const removed = vi.spyOn(signal, "removeEventListener");
+    const { service } = serviceWith({ acquire: [() => json({}), () => json(GRANT)] });
+    await withLock(service, { ...OPTIONS, signal }, async () => {});
+    const listeners = ({ mock }: typeof added | typeof removed) =>
+      mock.calls.map(([, call]) => call);
+    expect(listeners(added)).not.toEqual([]);
+    expect(listeners(removed)).toEqual(listeners(added));
+  });
+
+  it("stops renewing the lease if the work ends during a heartbeat", async ({ expect }) => {
+    let beats = () => {};
+    const beating = new Promise<void>((resolve) => {
+      beats = resolve;
+    });
+    const heartbeat = () => {
+      beats();
+      return new Promise(() => {});
+    };
+    const { service } = serviceWith({ acquire: [() => json(GRANT)], heartbeat: [heartbeat] });
+    const heartbeatThread = vi.fn(() => true);
+    await withLock({ ...service, heartbeatThread }, OPTIONS, () => beating);
+    const heldMs = heartbeatThread.mock.calls.map((call: unknown[]) => call[1]);
+    expect(heldMs).toEqual([OPTIONS.ttlMs, 0]);
+  });
+
+  it("aborts work that blocked for longer than the lease, unless the heartbeat thread renewed it", async ({
+    expect,
+  }) => {
+    spyOnLog("warn");
+    for (const heartbeatThread of [() => true, () => false, undefined]) {
+      const extended = () => new Promise((resolve) => setTimeout(resolve, 50, json(GRANT)));
+      const { service } = serviceWith({ acquire: [() => json(GRANT)], heartbeat: [extended] });
+      const isLost = await withLock(
+        { ...service, heartbeatThread },
+        OPTIONS,
+        async ({ signal }) => {
+          // Time passes without any timer firing. Then the first heartbeat is due.
+          vi.setSystemTime(Date.now() + 2 * OPTIONS.ttlMs);
+          await new Promise((resolve) => setTimeout(resolve, OPTIONS.ttlMs / 2));
+          return signal.aborted;
+        },
+      );
+      expect(isLost).toBe(heartbeatThread?.() !== true);
+    }
+    vi.restoreAllMocks();
+  });
+});
+
+describe("`holdUntilBodyEnds`", () => {
+  const HOLD = { holdUntilBodyEnds: true };
+  const EVENTS = { headers: { "Content-Type": "text/event-stream; charset=utf-8" } };
+  const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+  const granted = () => json({ ...GRANT, expiresInMs: 3_600_000 });
+
+  afterEach(() => void vi.restoreAllMocks());
+
+  /** A lock service, and a body that the test writes. `events` lists what happened to both, with the time in seconds. */
+  function scene(release: readonly Answer[] = [() => json({})]) {
+    const startedAtMs = Date.now();
+    const events: string[] = [];
+    const note = (what: string) =>
+      void events.push(`${what} at ${Math.floor((Date.now() - startedAtMs) / 1_000)}`);
+    const noted = release.map((answer) => () => note("release") ?? answer());
+    const { service } = serviceWith({ acquire: [granted], release: noted });
+    let writer!: ReadableStreamDefaultController;
+    const source = new ReadableStream({
+      start(controller) {
+        writer = controller;
+      },
+      cancel: () => note("cancel"),
+    });
+    const work = ({ signal }: HeldLock) => {
+      signal.addEventListener("abort", () => note(signal.reason.name));
+      return new Response(source, { status: 201, ...EVENTS });
+    };
+    const lock = <Result>(
+      run: (held: HeldLock) => Result | Promise<Result>,
+      options: object = HOLD,
+    ) => withLock({ ...service, tenant: "acme" }, { ...OPTIONS, ...options }, run, Infinity);
+    const write = (text: string) => writer.enqueue(new TextEncoder().encode(text));
+    return { events, writer, write, work, lock };
+  }
+  type Scene = ReturnType<typeof scene>;
+
+  it("returns the response at once, and releases before the reader sees its end", async ({
+    expect,
+  }) => {
+    const { events, writer, write, work, lock } = scene([() => sleep(500).then(() => json({}))]);
+    const response = await lock(work);
+    expect([response.status, [...response.headers]]).toEqual([
+      201,
+      [...new Headers(EVENTS.headers)],
+    ]);
+    const body = response.text();
+    // The reader is waiting, so this silence is not its fault.
+    await sleep(60_000);
+    write("late");
+    writer.close();
+    const closedAtMs = Date.now();
+    expect([await body, Date.now() - closedAtMs]).toEqual(["late", 500]);
+    await sleep(60_000);
+    expect(events).toEqual(["release at 60"]);
+  });
+
+  it("releases when the body fails, and passes the error on", async ({ expect }) => {
+    const { events, writer, work, lock } = scene();
+    const response = await lock(work);
+    writer.error(new Error("the model failed"));
+    await sleep(1);
+    expect(events).toEqual(["release at 0"]);
+    await expect(response.text()).rejects.toThrow("the model failed");
+  });
+
+  it("lets the work end the body after the visitor has left", async ({ expect }) => {
+    const { events, writer, write, work, lock } = scene();
+    const reader = (await lock(work)).body?.getReader();
+    void reader?.read();
+    await sleep(1);
+    await reader?.cancel();
+    for (const text of ["a", "b", "c"]) write(text);
+    await sleep(2_000);
+    writer.close();
+    await sleep(60_000);
+    expect(events).toEqual(["AbortError at 0", "release at 2"]);
+  });
+
+  it.for<[string, (scene: Scene) => Promise<Response>]>([
+    ["`held.lock`", ({ lock, work }) => lock((held) => held.lock("pump", work, HOLD))],
+    ["`lock`", ({ lock, work }) => lock(() => lock(work))],
+  ])(
+    "cancels after 5 s, and releases both locks of a nested %s after a grace period",
+    async ([, run], { expect }) => {
+      const nested = scene();
+      await (await run(nested)).body?.cancel();
+      await sleep(60_000);
+      expect(nested.events).toEqual([
+        "AbortError at 0",
+        "cancel at 5",
+        "release at 8",
+        "release at 8",
+      ]);
+    },
+  );
+
+  it.for([
+    { does: "never starts", pausesMs: [], idleMs: 15_000, at: 15 },
+    { does: "stops", pausesMs: [14_000, 29_000, 29_000], idleMs: 30_000, at: 102 },
+  ])(
+    "gives up on a reader that $does, and fails its body",
+    async ({ pausesMs, idleMs, at }, { expect }) => {
+      const { events, write, work, lock } = scene();
+      const reader = (await lock(work)).body?.getReader();
+      for (const text of "abcde") write(text);
+      for (const pauseMs of pausesMs) await sleep(pauseMs).then(() => reader?.read());
+      await sleep(60_000);
+      expect(events).toEqual([
+        `AbortError at ${at}`,
+        `cancel at ${at + 5}`,
+        `release at ${at + 8}`,
+      ]);
+      await expect(reader?.read()).rejects.toThrow(`not read for ${idleMs} ms`);
+    },
+  );
+
+  it.for<[string, (scene: Scene, work: Scene["work"], options: object) => Promise<Response>]>([
+    ["lock", ({ lock }, work, options) => lock(work, options)],
+    ["nested lock", ({ lock }, work, options) => lock((held) => held.lock("pump", work, options))],
+  ])(
+    "takes the `signal` of a %s for the visitor leaving, even before the response",
+    async ([, run], { expect }) => {
+      const early = scene();
+      const visitor = new AbortController();
+      const work = (held: HeldLock) => {
+        const response = early.work(held);
+        visitor.abort();
+        return response;
+      };
+      const response = await run(early, work, { ...HOLD, signal: visitor.signal });
+      await expect(response.text()).rejects.toBe(visitor.signal.reason);
+      expect(early.events.slice(0, 3)).toEqual(["AbortError at 0", "cancel at 5", "release at 8"]);
+    },
+  );
+
+  const piped =
+    (work: (held: HeldLock) => Response | Promise<Response>, flush = () => {}) =>
+    async (held: HeldLock) => {
+      const { body } = await held.lock("pump", work, HOLD);
+      return new Response(body?.pipeThrough(new TransformStream({ flush })));
+    };
+
+  it.for([
+    { fate: "canceled", at: 0 },
+    { fate: "never read", at: 15 },
+  ])(
+    "gives nested locks one grace period if their piped body is $fate",
+    async ({ fate, at }, { expect }) => {
+      const { events, work, lock } = scene();
+      const response = await lock(piped(piped(work)));
+      if (fate === "canceled") await response.body?.cancel();
+      await sleep(60_000);
+      expect(events).toEqual([
+        `AbortError at ${at}`,
+        `cancel at ${at + 5}`,
+        ...Array(3).fill(`release at ${at + 8}`),
+      ]);
+    },
+  );
+
+  it("lets a pipe between nested locks finish after the visitor has left", async ({ expect }) => {
+    const { events, writer, work, lock } = scene();
+    const save = vi.fn();
+    await (await lock(piped(work, save))).body?.cancel();
+    await sleep(2_000);
+    writer.close();
+    await sleep(60_000);
+    expect(save).toHaveBeenCalledOnce();
+    expect(events).toEqual(["AbortError at 0", "release at 2", "release at 2"]);
+  });
+
+  it("holds an outer lock through the grace period of an inner one", async ({ expect }) => {
+    const { events, work, lock } = scene();
+    const visitor = new AbortController();
+    const response = await lock(() => lock(work, { ...HOLD, signal: visitor.signal }));
+    visitor.abort();
+    await expect(response.text()).rejects.toBe(visitor.signal.reason);
+    expect(events).toEqual(["AbortError at 0", "cancel at 5", "release at 8", "release at 8"]);
+  });
+
+  it("stops the work and releases before it throws, if the response cannot be rebuilt", async ({
+    expect,
+  }) => {
+    const { events, writer, work, lock } = scene();
+    const withOddStatus = (held: HeldLock) => {
+      void untilAborted(held.signal)
+        .then(() => sleep(1_000))
+        .then(() => writer.close());
+      return Object.defineProperty(work(held), "status", { value: 999 });
+    };
+    await expect(lock(withOddStatus)).rejects.toThrow(RangeError);
+    expect(events).toEqual(["RangeError at 0", "release at 1"]);
+  });
+
+  it("lets the work save under a nested lock after the visitor has left", async ({ expect }) => {
+    const { events, writer, work, lock } = scene();
+    let saved: unknown;
+    const response = await lock((held) => {
+      saved = untilAborted(held.signal)
+        .then(() => held.lock("credits", ({ signal }) => signal.aborted || "saved"))
+        .finally(() => writer.close());
+      return work(held);
+    });
+    await response.body?.cancel();
+    expect(await saved).toBe("saved");
+    await sleep(1);
+    expect(events).toEqual(["AbortError at 0", "release at 0", "release at 0"]);
+  });
+
+  it("still ends such a nested wait if the outer lock is lost", async ({ expect }) => {
+    const held = () => json({ code: "held", retryable: true, retryAfterMs: 1_000 }, 423);
+    const { service } = serviceWith({
+      acquire: [() => json(GRANT), held],
+      heartbeat: [() => json({ code: "not_held" }, 409)],
+    });
+    const visitor = new AbortController();
+    const save = (outer: HeldLock) => {
+      visitor.abort();
+      return outer.lock("credits", () => "saved", { waitMs: 5_000 });
+    };
+    const options = { ...OPTIONS, ...HOLD, signal: visitor.signal };
+    await expect(withLock(service, options, save, Infinity)).rejects.toThrow(LockLost);
+  });
+
+  it("leaves the body alone when a `signal` that limited the wait times out", async ({
+    expect,
+  }) => {
+    const { events, writer, write, work, lock } = scene();
+    // `AbortSignal.timeout` ignores fake timers.
+    const timeout = new AbortController();
+    const { signal } = timeout;
+    const outlastTimeout = async (held: HeldLock) => {
+      timeout.abort(new DOMException("The wait is over.", "TimeoutError"));
+      return work(held);
+    };
+    const body = (await lock(outlastTimeout, { ...HOLD, signal })).text();
+    write("whole");
+    writer.close();
+    expect([await body, events]).toEqual(["whole", ["release at 0"]]);
+  });
+
+  it("lets timers run while it discards a body that is always ready", async ({ expect }) => {
+    let chunks = 0;
+    const pull = (controller: ReadableStreamDefaultController) =>
+      ++chunks < 10_000 ? controller.enqueue(new Uint8Array(1)) : controller.close();
+    const response = await scene().lock(() => new Response(new ReadableStream({ pull })));
+    await response.body?.cancel();
+    await sleep(1);
+    expect(chunks).toBeLessThan(1_000);
+    await sleep(1_000);
+    expect(chunks).toBe(10_000);
+  });
+
+  it("logs a failed release, which delays the body's end by only a second", async ({ expect }) => {
+    const log = spyOnLog("error");
+    const { lock } = scene([() => new Promise(() => {})]);
+    const startedAtMs = Date.now();
+    expect(await (await lock(() => new Response("whole"))).text()).toBe("whole");
+    expect(Date.now() - startedAtMs).toBe(1_000);
+    await sleep(60_000);
+    expect(log.mock.calls).toEqual([
+      [expect.stringContaining('The lock "hose" (tenant "acme") could not be released. no_answer')],
+    ]);
+  });
+
+  it("does not log a release whose response was lost", async ({ expect }) => {
+    const log = spyOnLog("error");
+    const { lock, events } = scene([
+      () => Promise.reject(new TypeError("fetch failed")),
+      () => json({ code: "not_held", retryable: false, status: 409 }, 409),
+    ]);
+    await (await lock(() => new Response("whole"))).text();
+    expect([events.length, log.mock.calls]).toEqual([2, []]);
+  });
+
+  it("releases at once if there is no body to wait for, and warns of a bare stream", async ({
+    expect,
+  }) => {
+    const log = spyOnLog("warn");
+    const { lock, events } = scene();
+    await lock(() => new Response(null, { status: 204 }));
+    await lock(() => null);
+    await expect(lock(() => Promise.reject(new Error("failed")))).rejects.toThrow("failed");
+    const taken = new Response("read by the work");
+    taken.body?.getReader();
+    await expect(lock(() => taken)).rejects.toThrow(TypeError);
+    expect([events.length, log.mock.calls]).toEqual([4, []]);
+    await lock(() => new ReadableStream());
+    expect(log.mock.calls).toEqual([
+      [expect.stringContaining("needs the work to return a Response")],
+    ]);
+  });
+
+  it("is off by default, which leaves the signal alone and warns once of an event stream", async ({
+    expect,
+  }) => {
+    const log = spyOnLog("warn");
+    const { lock, work, events } = scene();
+    const plain = new Response("text");
+    expect(await lock(() => plain, {})).toBe(plain);
+    expect(log.mock.calls).toEqual([]);
+    for (const name of ["a", "b"]) await lock(work, { name });
+    await sleep(60_000);
+    expect(events).toEqual(Array(3).fill("release at 0"));
+    expect(log.mock.calls).toEqual([
+      [expect.stringMatching(/"a" \(tenant "acme"\) .* holdUntilBodyEnds/)],
+    ]);
+  });
+});

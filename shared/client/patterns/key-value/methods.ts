@@ -1,0 +1,376 @@
+/**
+ * @module
+ * Values under keys: the methods that `kv.store`, `kv.ring`, `kv.quorum`, `kv.shards` and `kv.items` share.
+ */
+
+import { isSubrequestLimit } from "../../../kernel/errors.ts";
+import { MINUTE_KEY_PREFIX } from "../../../kernel/idempotency.ts";
+import { exceedsDepth } from "../../../kernel/json/exceeds-depth.ts";
+import { jsonValue, warnIfNulled } from "../../../kernel/json/opaque-values.ts";
+import { LIMITS } from "../../../limits.ts";
+import type { Service } from "../../call/call.ts";
+import type { CallOptions } from "../../call/call-types.ts";
+import type { Input } from "../../call/request.ts";
+import { type ApiResult, type ResponseLike, tryParseJson } from "../../call/response.ts";
+import { isRaw } from "../../call/routes.ts";
+import { UPDATE_SHARED_LENGTH_MAX } from "../../limits.ts";
+import { dispatcher, unwrap } from "../../methods/invoke.ts";
+import type { JsonOf } from "../../methods/json-of.ts";
+import { roundDurations } from "../../methods/options.ts";
+import type { Pages } from "../../methods/pages.ts";
+import { checkOptions } from "../../methods/unknown-options.ts";
+import { mayBeUnsupported } from "../../older-services.ts";
+import { pause } from "../../platform/abortable.ts";
+import { newId } from "../../platform/new-id.ts";
+import type { KvError } from "../../problem.ts";
+import type { HeldLock } from "../distributed-lock/with-lock.ts";
+import { ifMatchHeader, resolveCondition } from "./conditions.ts";
+import {
+  getMany,
+  type KeyPath,
+  type ListEntry,
+  type ListOptions,
+  type ListPage,
+  list,
+} from "./many-keys.ts";
+import { type Update, updateValue } from "./update/update-value.ts";
+import {
+  type Codec,
+  type Content,
+  decodeCopy,
+  encodeJson,
+  JSON_OR_BYTES,
+  type Read,
+  readContent,
+  readValue,
+  type ValueOf,
+} from "./value-codec.ts";
+
+/**
+ * The methods that `kv.store(name)`, `kv.ring`, `kv.quorum`, `kv.shards` and `kv.items` share. `Options` is
+ * {@link KeyOptions} for all but `kv.items`, and `ReadOptions` is {@link ReplicaOptions} for `kv.shards`.
+ *
+ * `Stored` is the type of the values. Reads return bytes as a `Uint8Array`, and everything else as it comes back from
+ * JSON, so a `Date` becomes a string.
+ */
+export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unknown> {
+  /**
+   * Returns the value, or `null` if there is none. Bytes are returned as a `Uint8Array`, and text that is not JSON as a string.
+   *
+   * @example
+   * const settings = await kv.ring.get<Settings>("settings");
+   */
+  get<Value extends JsonOf<Stored> = ValueOf<Stored>>(
+    key: string,
+    options?: ReadOptions & CallOptions,
+  ): Promise<Read<Value, Stored> | null>;
+  /**
+   * Returns the values of any number of keys, in their order, with `null` for each missing one. It sends one request per 100
+   * keys, and more if their values exceed about 3 MiB. `deadlineMs` applies to each.
+   *
+   * @example
+   * const [ann, bob] = await kv.store<Profile>("profiles").getMany(["ann", "bob"]);
+   */
+  getMany<Value extends JsonOf<Stored> = ValueOf<Stored>>(
+    keys: readonly string[],
+    options?: ReadOptions & CallOptions,
+  ): Promise<(Read<Value, Stored> | null)[]>;
+  /**
+   * Lists keys with their values. `await` it for one page, or use `for await` for all entries. `kv.store` and `kv.items` are
+   * sorted by key; `kv.ring`, `kv.quorum` and `kv.shards` have no order.
+   *
+   * @example
+   * for await (const { key, value } of kv.ring.list({ prefix: "flag:" })) console.log(key, value);
+   */
+  list<Value extends JsonOf<Stored> = ValueOf<Stored>>(
+    options?: ReadOptions & ListOptions,
+  ): Pages<ListPage<Read<Value, Stored>>, ListEntry<Read<Value, Stored>>>;
+  /** Returns the value with its version, for use with `ifUnchanged`, and its remaining TTL, or `null` if there is none. */
+  entry<Value extends JsonOf<Stored> = ValueOf<Stored>>(
+    key: string,
+    options?: ReadOptions & CallOptions,
+  ): Promise<Entry<Read<Value, Stored>> | null>;
+  /**
+   * Stores the value as JSON or, except in `kv.items`, a `Uint8Array` or `ArrayBuffer` as bytes, up to 256 KiB.
+   * Throws `precondition_failed` if a condition does not hold.
+   *
+   * @example
+   * await kv.ring.set("settings", { theme: "dark" }, { ttlMs: 60_000 });
+   */
+  set(
+    key: string,
+    value: Stored | JsonOf<Stored>,
+    options?: Options & SetOptions,
+  ): Promise<{ version: string }>;
+  /**
+   * Atomically replaces the value with the result of `change`, and returns it. `change` runs again after a concurrent write.
+   * Waiting updates of one key in the same isolate or process share a read and a write, and each gets its own value or
+   * error, as if they had run in turn. A caller waits at most `deadlineMs` for its turn, and gives up after 50 attempts.
+   * If the error's `outcome` is `unknown`, read the key instead of retrying. Over HTTP, the write can still land after
+   * that read. If `change` returns `NaN`, it throws a
+   * `TypeError` and writes nothing.
+   *
+   * - Updates share only if they have the same `env`, tenant and options, apart from `signal`. An update with `held`,
+   *   or with a value of over 80,000 characters or bytes, gets its own write.
+   * - A group waits about 250 ms for a slow `change`, which then runs again on its own. Later updates skip a stalled
+   *   one after 0.5 to 2.5 seconds, and wait at most `deadlineMs` for their turn.
+   * - Once the runs of a slow `change` add up to 2.5 seconds, other updates no longer wait for it. On a contended key, it
+   *   can then lose all its attempts, so do slow work before the `update` or under a lock.
+   *
+   * @example
+   * const visits = await kv.ring.update<number>("visits", (count) => (count ?? 0) + 1);
+   */
+  update<Value extends JsonOf<Stored> = ValueOf<Stored>>(
+    key: string,
+    change: (value: Value | null) => Value | Promise<Value>,
+    options?: Options & UpdateOptions,
+  ): Promise<Value>;
+  /** Deletes the value. Does nothing if there is none. */
+  delete(key: string, options?: Omit<Options, "ttlMs"> & WriteOptions): Promise<void>;
+}
+
+export interface Entry<Value> {
+  /** The stored value. */
+  value: Value;
+  /** Opaque. It changes with every write. */
+  version: string;
+  /** The remaining time to live, if the key expires. */
+  expiresInMs?: number | undefined;
+}
+
+export interface UpdateOptions extends CallOptions {
+  /** Preserves the key's expiry, to within a round trip. `ttlMs` then applies only if the key is new or has none. Default: false. */
+  readonly keepTtl?: boolean | undefined;
+}
+
+export interface KeyOptions {
+  /** The key expires after this time; with 0 or less, at once. Each write sets its own TTL. Default: never. */
+  readonly ttlMs?: number | undefined;
+  /** The argument of your `kv.lock` callback. The write throws `stale_fence` if a later holder of the lock has written the key. */
+  readonly held?: Omit<HeldLock, "lock"> | undefined;
+}
+
+export interface ReplicaOptions {
+  /** `replica` and `any` take load off the primary, and may return a stale value. Default: `primary`. */
+  readonly read?: "primary" | "replica" | "any" | undefined;
+}
+
+export interface WriteOptions extends CallOptions {
+  /**
+   * Write only if the key is still as `entry` returned it: with the same version or, for `null`, without a value.
+   * `undefined` throws.
+   *
+   * @example
+   * const cart = await carts.entry(userId);
+   * await carts.set(userId, [...(cart?.value ?? []), item], { ifUnchanged: cart });
+   */
+  readonly ifUnchanged?: { readonly version: string; readonly value?: unknown } | null;
+  /** Write only if the stored value has this version or, with `"*"`, exists. `undefined` is no condition, so prefer `ifUnchanged`. */
+  readonly ifVersion?: string | undefined;
+  /** Identifies the write, so that retries within a minute are applied once. A busy key forgets it sooner. Default: a new key for each call. */
+  readonly idempotencyKey?: string | undefined;
+}
+
+export interface SetOptions extends WriteOptions {
+  /** Write only if there is no value. */
+  readonly ifAbsent?: boolean | undefined;
+}
+
+/**
+ * Builds the `Kv-Fence` header. A `held` without `proof`, such as a bare number, deliberately produces an invalid
+ * header, so that the write is rejected rather than unfenced.
+ */
+export function fenceHeader({ held }: Pick<KeyOptions, "held"> = {}): string | undefined {
+  // `kv.lock([], …)` holds nothing, so there is no token to check.
+  return held && held.proof !== "" ? `${held.proof}` : undefined;
+}
+
+type AnyOptions = KeyOptions &
+  SetOptions &
+  UpdateOptions &
+  ReplicaOptions &
+  Pick<Input, "failsOnContention" | "attemptsInDoubt">;
+
+const READ_OPTIONS = ["read"];
+const WRITE_OPTIONS = ["ttlMs", "held", "ifUnchanged", "ifVersion", "ifAbsent", "idempotencyKey"];
+const DELETE_OPTIONS = ["held", "ifUnchanged", "ifVersion", "idempotencyKey"];
+const UPDATE_OPTIONS = ["ttlMs", "held", "keepTtl", "idempotencyKey", "read"];
+
+/** Adds `typed`, which changes only the type. */
+export function withTyped<Methods extends object>(methods: Methods): Methods & { typed(): never } {
+  const all = { ...methods, typed: () => all as never };
+  return all;
+}
+
+interface KeyspaceOptions {
+  readonly store?: string;
+  readonly readDefaults?: ReplicaOptions | undefined;
+  readonly codec?: Codec;
+}
+
+interface RequestParts {
+  readonly body?: unknown;
+  readonly contentType?: string;
+  readonly cache?: "bypass";
+}
+
+function versionAndTtl({ response }: ApiResult): { version: string; expiresInMs?: number } {
+  // A proxy that compresses the response puts `W/` before the quotes. The service rejects a condition with an empty version.
+  const version = response?.headers.get("ETag")?.split('"')[1] ?? "";
+  const expiresIn = response?.headers.get("Kv-Expires-In-Ms");
+  return { version, ...(expiresIn && { expiresInMs: Number(expiresIn) }) };
+}
+
+/** The service parses an item, whereas the other patterns store any bytes. */
+function isInvalidItem({ body }: Content): boolean {
+  return body === "" || exceedsDepth(tryParseJson(`${body}`), LIMITS.jsonDepth);
+}
+
+/** The update outlives its request, because later updates of the key wait for it. */
+function runUpdate(service: Service, update: Update): Promise<unknown> {
+  const { clock, random, keepAlive = (work) => work } = service;
+  const newIdempotencyKey = () => MINUTE_KEY_PREFIX + newId();
+  // The HTTP client has no `isFinal`, and quotes the runtime's error.
+  const isOwnLimit = (error: KvError) =>
+    service.isFinal?.(error.problem) ?? isSubrequestLimit(error);
+  const runtime = { clock, random, pause, keepAlive, newIdempotencyKey, isOwnLimit };
+  return keepAlive(updateValue(runtime, update));
+}
+
+export function createValues(
+  service: Service,
+  keyPath: KeyPath,
+  { store, readDefaults, codec = JSON_OR_BYTES }: KeyspaceOptions = {},
+): Values<KeyOptions, ReplicaOptions> {
+  const dispatch = dispatcher(service);
+  const isBytes = isRaw(`GET ${keyPath}`);
+  const call = (
+    method: "GET" | "PUT" | "DELETE",
+    key: string,
+    options: AnyOptions = {},
+    { body, contentType = "application/json", cache }: RequestParts = {},
+  ) => {
+    const { ttlMs, read, ifAbsent } = options;
+    const headers = {
+      "Content-Type": contentType,
+      "If-Match": ifMatchHeader(options),
+      "If-None-Match": ifAbsent ? "*" : undefined,
+      "Kv-Fence": fenceHeader(options),
+    };
+    const path = { store, key, id: key };
+    const query = roundDurations({ ttlMs, read, cache });
+    return dispatch(`${method} ${keyPath}`, { ...options, path, query, headers, body });
+  };
+  const entry = async (
+    key: string,
+    { deadlineMs, signal, read = readDefaults?.read }: AnyOptions = {},
+  ) => {
+    const result = await call("GET", key, { deadlineMs, signal, read });
+    if (result.error?.code === "not_found") return null;
+    const data = unwrap(result);
+    const value = isBytes ? await readValue(data as ResponseLike, codec) : data;
+    return { value, ...versionAndTtl(result) };
+  };
+  // A suspended async function would retain the value beside its encoded copy, so nothing here awaits.
+  const set = (key: string, value: unknown = null, options?: AnyOptions) => {
+    const content = isBytes ? codec.encode(value) : { body: jsonValue("The value", value) };
+    return call("PUT", key, options, content).then(unwrap);
+  };
+  // Items are read from Postgres, because the update's write would empty the cache again.
+  let bypassesCache = keyPath === "/cache-aside/items/{id}";
+  const readForUpdate = async (key: string, options: AnyOptions) => {
+    const parts: RequestParts = bypassesCache ? { cache: "bypass" } : {};
+    let result = await call("GET", key, options, parts);
+    if (parts.cache && mayBeUnsupported("cacheBypass", result.error)) {
+      result = await call("GET", key, options);
+      bypassesCache = mayBeUnsupported("cacheBypass", result.error);
+    }
+    if (result.error?.code === "not_found") return null;
+    const data = unwrap(result);
+    const content = isBytes ? await readContent(data as ResponseLike) : encodeJson(data);
+    return { content, ...versionAndTtl(result) };
+  };
+  const update = (key: string, change: (value: unknown) => unknown, options: AnyOptions) => {
+    const { signal, deadlineMs, ttlMs, keepTtl = false, read = readDefaults?.read } = options;
+    // The next caller must not see a value that expires at once.
+    const isAlone = options.held || options.idempotencyKey !== undefined || Number(ttlMs) <= 0;
+    const connection = [service.env ?? service.fetch, service.deadlineMs, service.failsFast];
+    return runUpdate(service, {
+      // The API key selects the tenant, unless the client names one.
+      name: JSON.stringify([
+        service.url,
+        service.key,
+        service.tenant,
+        service.database,
+        service.hasStoredNames,
+        keyPath,
+        `${store}`,
+        `${key}`,
+      ]),
+      sharing: isAlone ? null : [...connection, codec, ttlMs, keepTtl, read, deadlineMs],
+      signal,
+      waitMsMax: deadlineMs ?? service.deadlineMs,
+      read: () => readForUpdate(key, { deadlineMs, signal, read }),
+      async change(current) {
+        const value = await change(current ? decodeCopy(current, codec) : null);
+        if (Number.isNaN(value))
+          throw new TypeError("The result of update is NaN, so it was not written.");
+        warnIfNulled(value);
+        const content = isBytes ? codec.encode(value ?? null) : encodeJson(value ?? null);
+        const isLarge = content.body.length > UPDATE_SHARED_LENGTH_MAX;
+        return { value, content, mayBeRejected: isLarge || (!isBytes && isInvalidItem(content)) };
+      },
+      async write(write, writeSignal) {
+        const { content, version, remainingTtlMs, idempotencyKey, isResent } = write;
+        const conditional: AnyOptions = {
+          ...options,
+          signal: writeSignal,
+          idempotencyKey: options.idempotencyKey ?? idempotencyKey,
+          ttlMs: (keepTtl ? remainingTtlMs : undefined) ?? ttlMs,
+          attemptsInDoubt: write.attemptsInDoubt,
+          ifVersion: version,
+          ifAbsent: version === undefined,
+          ...(!isResent && { failsOnContention: true }),
+        };
+        const parts = isBytes ? content : { body: tryParseJson(`${content.body}`) };
+        return unwrap(await call("PUT", key, conditional, parts));
+      },
+    });
+  };
+  const get = async (key: string, options?: AnyOptions) =>
+    (await entry(key, options))?.value ?? null;
+  const space = { dispatch, keyPath, store, read: readDefaults?.read, codec, get };
+  return {
+    async get(key: string, options?: AnyOptions) {
+      checkOptions("get", options, READ_OPTIONS);
+      return await get(key, options);
+    },
+    async getMany(keys: readonly string[], options?: AnyOptions) {
+      checkOptions("getMany", options, READ_OPTIONS);
+      return await getMany(space, keys, options);
+    },
+    list: (options?: ListOptions) => list(space, options),
+    async entry(key: string, options?: AnyOptions) {
+      checkOptions("entry", options, READ_OPTIONS);
+      return await entry(key, options);
+    },
+    async set(key: string, value: unknown, options?: AnyOptions) {
+      checkOptions("set", options, WRITE_OPTIONS);
+      warnIfNulled(value);
+      return set(key, value, resolveCondition(options));
+    },
+    async update(key: string, change: (value: unknown) => unknown, options?: AnyOptions) {
+      checkOptions("update", options, UPDATE_OPTIONS);
+      return await update(key, change, options ?? {});
+    },
+    async delete(key: string, options?: AnyOptions) {
+      // `ifAbsent` applies, but listing it would also reject the options of other stores that only `set` needs, such as `nx`.
+      checkOptions(
+        "delete",
+        options?.ifAbsent ? { ...options, ifAbsent: false } : options,
+        DELETE_OPTIONS,
+      );
+      return unwrap(await call("DELETE", key, resolveCondition(options)));
+    },
+  } as Values<KeyOptions, ReplicaOptions>;
+}

@@ -1,0 +1,123 @@
+/**
+ * @module
+ * Converts the values of the key-value methods to and from what a pattern stores: bytes with a content type.
+ */
+import { jsonValue, toJson } from "../../../kernel/json/opaque-values.ts";
+import { type ResponseLike, tryParseJson } from "../../call/response.ts";
+import type { JsonOf } from "../../methods/json-of.ts";
+
+/** The type of a value when it is read back: bytes become a `Uint8Array`, and anything else passes through JSON. */
+export type ValueOf<Stored> = Read<JsonOf<Stored>, Stored>;
+
+/**
+ * The result of a read whose type argument is `Value`. It restores the `Uint8Array` that `JsonOf` loses, because
+ * TypeScript falls back to that bound in a call such as `new Response(await files.get(key))`.
+ */
+export type Read<Value, Stored> = Value &
+  (Stored extends Uint8Array | ArrayBuffer | DataView ? Uint8Array<ArrayBuffer> : unknown);
+
+export interface Content<Body = string | Uint8Array<ArrayBuffer>> {
+  readonly body: Body;
+  readonly contentType: string;
+}
+
+export interface Codec {
+  encode(value: unknown): Content;
+  decode(content: Content<Uint8Array<ArrayBuffer>>): unknown;
+}
+
+/**
+ * Marks a value as bytes. Plain `application/octet-stream` is not enough, because JSON and text that were sent over
+ * HTTP without a content type are stored with it too.
+ */
+export const BYTES_TYPE = "application/octet-stream; kv=bytes";
+
+/** Marks a value of `kvNamespace` that begins with its metadata, as one line of JSON. */
+export const METADATA_CONTENT_TYPE = "application/vnd.edge-kv-patterns.metadata-and-value";
+/** The metadata size limit of Workers KV. */
+export const METADATA_BYTES_MAX = 1_024;
+
+export function encodeJson(value: unknown): Content {
+  // A function or a symbol has no JSON.
+  const body = toJson(jsonValue("The value", value), "value") ?? "";
+  return { body, contentType: "application/json" };
+}
+
+export const JSON_OR_BYTES: Codec = {
+  encode(value) {
+    const body = copyBytes(value);
+    return body ? { body, contentType: BYTES_TYPE } : encodeJson(value);
+  },
+  decode({ body, contentType }) {
+    if (contentType === BYTES_TYPE) return withBufferFields(body);
+    const text = utf8Text(body);
+    return text === null ? body : tryParseJson(text, text);
+  },
+};
+
+/**
+ * Adds the fields of a `Buffer`'s JSON form, which is what 0.2.0 returned and what `ValueOf<Buffer>` still includes. They
+ * are not enumerable, and `data` is built on first use.
+ */
+function withBufferFields(bytes: Uint8Array): Uint8Array {
+  let data: unknown;
+  return Object.defineProperties(bytes, {
+    type: { value: "Buffer", writable: true, configurable: true },
+    data: {
+      get: () => (data ??= Array.from(bytes)),
+      set(value) {
+        data = value;
+      },
+      configurable: true,
+    },
+  });
+}
+
+export async function readContent(
+  response: ResponseLike,
+): Promise<Content<Uint8Array<ArrayBuffer>>> {
+  const body = new Uint8Array(await response.arrayBuffer());
+  return { body, contentType: response.headers.get("Content-Type") ?? "" };
+}
+
+export async function readValue(response: ResponseLike, codec: Codec): Promise<unknown> {
+  return codec.decode(await readContent(response));
+}
+
+/** Returns what a read of this content would return, and shares no memory with it. */
+export function decodeCopy({ body, contentType }: Content, codec: Codec): unknown {
+  if (typeof body !== "string") return codec.decode({ body: body.slice(), contentType });
+  if (codec === JSON_OR_BYTES) return tryParseJson(body, body);
+  return codec.decode({ body: new TextEncoder().encode(body), contentType });
+}
+
+/**
+ * Returns a copy, so that a retry sends the same bytes even if the caller has reused its buffer. Returns `null` for other
+ * values, including typed arrays such as `Float32Array`, which a read could not restore from their bytes.
+ */
+export function copyBytes(value: unknown): Uint8Array<ArrayBuffer> | null {
+  // Unlike `instanceof`, the tag also works across realms, as in Jest.
+  const tag = Object.prototype.toString.call(value);
+  if (!/ (Uint8Array|ArrayBuffer|DataView)]/.test(tag)) return null;
+  const bytes = ArrayBuffer.isView(value)
+    ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
+    : new Uint8Array(value as ArrayBuffer);
+  return bytes.slice();
+}
+
+let decoder: InstanceType<typeof TextDecoder> | undefined;
+
+/** Returns `null` if the bytes are not valid UTF-8. */
+function utf8Text(bytes: Uint8Array): string | null {
+  const percentEncode = (byte: number) => `%${byte.toString(16).padStart(2, "0")}`;
+  try {
+    // Some runtimes, such as older versions of React Native, have no `TextDecoder`.
+    if (typeof TextDecoder === "undefined") {
+      return decodeURIComponent(Array.from(bytes, percentEncode).join(""));
+    }
+    decoder ??= new TextDecoder("utf-8", { fatal: true });
+    return decoder.decode(bytes);
+  } catch {
+    return null;
+  }
+}
