@@ -24,7 +24,7 @@ export const EXHAUSTIVE_FILES: readonly string[] = [
   "local/cli/backup/test/round-trip.redis.test.ts",
   // A crash, an outage or a full store at every step.
   "durable-objects/bloom-sstable/test/crash.test.ts",
-  "durable-objects/bloom-sstable/test/damage-recovery.test.ts",
+  "durable-objects/bloom-sstable/test/resource-bounds.test.ts",
   "durable-objects/bloom-sstable/test/damaged-rows.test.ts",
   "durable-objects/full-storage.test.ts",
   "functions/coordinator-ring/test/full-node.redis.test.ts",
