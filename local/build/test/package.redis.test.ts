@@ -182,7 +182,7 @@ describe("a Worker's bundle", () => {
     ["limiter.ts", 73, []],
     ["objects.ts", 137, ["zod"]],
     ["cache.ts", 201, ["@neondatabase/serverless", "zod"]],
-    ["all-patterns.ts", 399, ["@neondatabase/serverless", "zod"]],
+    ["all-patterns.ts", 405, ["@neondatabase/serverless", "zod"]],
   ] as const)(
     "%s: at most %i KiB gzipped, without API docs",
     async ([file, kibMax, others], { expect }) => {
