@@ -1,6 +1,6 @@
 import { beforeEach, describe, it } from "vitest";
 import { FaultyLink } from "../../../local/testing/faults/faulty-link.ts";
-import { withStoppedClock } from "../../../local/testing/stores/store-clock.ts";
+import { clockedRedis } from "../../../local/testing/stores/store-clock.ts";
 import { countCommands, countRoundTrips } from "../../../local/testing/stores/store-costs.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { discardAll, discardIds, readLetters, redriveIds } from "../dead-letters.ts";
@@ -137,7 +137,11 @@ describe("the commands that Redis runs", () => {
       Array.from({ length: 100 }, (_, n) => [`k${n}`, "x"] as const),
     );
     // A fixed clock keeps the group quiet, however slow the machine is.
-    const stopped = createFixture(redis, { instance: fixture.instance, wrap: withStoppedClock });
+    const nowMs = Date.now();
+    const stopped = createFixture(redis, {
+      instance: fixture.instance,
+      wrap: (port) => clockedRedis(port, () => nowMs),
+    });
     const options = { ...OF, topic, consumer: "worker", max: 5, waitMs: REPORT_NEXT_DUE };
     const batches: (readonly Delivery[])[] = [];
     async function fetchBatch() {

@@ -1,7 +1,8 @@
 import { type Context, Hono } from "hono";
 import { cors } from "hono/cors";
-import { describe, expect, inject, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { isolateWide } from "../../../../shared/kernel/isolate-wide.ts";
 import { patternsOf } from "../../../library/patterns-of.ts";
 import { CHECK_TIMEOUT_MS_MAX as timeoutMs } from "../../check.ts";
@@ -10,6 +11,8 @@ import { Ratelimit, upstashRateLimit } from "../../upstash/index.ts";
 import { MONTH_MS } from "../fixture.ts";
 import { TestObjects } from "../stores/both-stores.ts";
 
+// Listing the policies scans the database, which must fit into one page.
+const { redis } = useTestStores("redis");
 const patterns = patternsOf(rateLimiting);
 const GCRA = { name: "tenants-gcra", algorithm: "gcra", limit: 2, windowMs: MONTH_MS } as const;
 const WINDOW = { ...GCRA, name: "tenants-window", algorithm: "fixed-window" } as const;
@@ -23,11 +26,10 @@ const QUOTA = {
 const tenant = async (c: Context) => c.req.query("tenant");
 
 describe.for(["redis", "durable-objects"])("the option tenant, on %s", (store) => {
-  const { url, token } = inject("redis");
   const newEnv = () => ({
     INSTANCE: `test-${crypto.randomUUID()}`,
     ...(store === "redis"
-      ? { UPSTASH_REDIS_REST_URL: url, UPSTASH_REDIS_REST_TOKEN: token }
+      ? { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token }
       : new TestObjects().bindings()),
   });
 

@@ -80,7 +80,7 @@ describe("a consumer", () => {
 
   it.for([
     ["has failed for a whole visibility timeout", 3_600_000, LOST.error],
-    ["is rejected", 0, { ...LOST.error, retryable: false }],
+    ["is rejected", 0, { ...LOST.error, code: "unauthorized", status: 401, retryable: false }],
     ["could be repeated only too late", 0, { ...LOST.error, retryAfterMs: 3_600_000 }],
   ] as const)("goes on when the acknowledgement %s", async ([, afterMs, error], { expect }) => {
     const { deliver, respond } = await start();
