@@ -8,8 +8,9 @@ import { readSubrequestLimit } from "../../../../shared/config/subrequest-limit.
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { PARTITION_PENDING_MAX } from "../../../../shared/protocols/line-streams/limits.ts";
 import { depsFor } from "../../../runtime/deps.ts";
-import { consumers } from "../../consumers/index.ts";
+import { consumers, RetryAfterError } from "../../consumers/index.ts";
 import { PushConsumer } from "../../consumers/push-consumer.ts";
+import { SubrequestBudget } from "../../consumers/subrequest-budget.ts";
 import { call, createConsumedTopic, gate, redis, until } from "./fixture.ts";
 
 let logged: unknown[] = [];
@@ -86,6 +87,10 @@ describe("a backlog on the Free plan", () => {
   it.for([
     ["passes the error on", (error: unknown) => error],
     ["throws an error of its own", () => new Error("The mail was not sent.")],
+    [
+      "makes it the cause of a delay",
+      (cause: unknown) => new RetryAfterError("Later", 3_600_000, { cause }),
+    ],
   ] as const)(
     "does not count the delivery for a handler that needs more and %s",
     async ([, wrap], { expect }) => {
@@ -107,6 +112,24 @@ describe("a backlog on the Free plan", () => {
       expect(await stats()).toMatchObject({ dead: 0 });
     },
   );
+
+  it("honors a RetryAfterError that hides the limit, and still runs fewer calls", async ({
+    expect,
+  }) => {
+    const { end } = onFreePlan();
+    const lower = vi.spyOn(SubrequestBudget.prototype, "lowerAfter");
+    const { topic, seen, stats } = createConsumedTopic({
+      handle: () =>
+        makeRequests(1_000).catch(() =>
+          Promise.reject(new RetryAfterError("Unreachable", 3_600_000)),
+        ),
+    });
+    await topic.send(1);
+    await until(() => lower.mock.calls.length > 0);
+    end();
+    await until(async () => (await stats()).failing === 1);
+    expect([seen.length, lower.mock.calls.length]).toEqual([1, 1]);
+  });
 
   it("dead-letters a message that needs too many requests on its own, and explains why", async ({
     expect,
