@@ -102,21 +102,23 @@ export class Refused extends KvError {
   override readonly name = "Refused";
 }
 
-/** Deeper than a console prints. */
-const LOGGED_CAUSES_MAX = 5;
+/** More causes and aggregated errors than a console prints. */
+const LOGGED_ERRORS_MAX = 1_000;
 
 /**
  * Prepares an error from the app's code for our log. The console prints an error's enumerable properties, and the key of a
  * failed condition may be personal data. It stays readable.
  */
 export function hideKey(thrown: unknown): unknown {
-  let error = thrown;
-  for (let depth = 0; error && depth <= LOGGED_CAUSES_MAX; depth += 1) {
+  const found = new Set([thrown]);
+  for (const error of found) {
     if (error instanceof KvError && "key" in error) {
       for (const holder of [error, error.problem])
         Reflect.defineProperty(holder, "key", { enumerable: false });
     }
-    error = asRecord(error)["cause"];
+    const { cause, errors } = asRecord(error);
+    for (const inner of [cause, errors].flat())
+      if (found.size < LOGGED_ERRORS_MAX) found.add(inner);
   }
   return thrown;
 }
