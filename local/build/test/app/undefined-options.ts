@@ -34,7 +34,11 @@ type LeftOut<Options> = {
 };
 
 const none = undefined;
-const ofClient: LeftOut<Omit<ClientOptions, "fetch">> = { key: none, deadlineMs: none };
+const ofClient: LeftOut<Omit<ClientOptions, "fetch">> = {
+  tenant: undefined,
+  key: none,
+  deadlineMs: none,
+};
 const ofCall: LeftOut<CallOptions> = { deadlineMs: none, signal: none };
 const ofLock: LeftOut<ClientLockOptions> = {
   owner: none,
@@ -63,6 +67,7 @@ const ofQuota: LeftOut<InlineQuota> = {
   resetDay: none,
 };
 const ofLimiter: LeftOut<RateLimitOptions<Env>> = {
+  tenant: undefined,
   access: none,
   apiKey: none,
   user: none,
@@ -72,6 +77,7 @@ const ofLimiter: LeftOut<RateLimitOptions<Env>> = {
   timeoutMs: none,
 };
 const ofSession: LeftOut<SessionOptions<{ Variables: SessionVariables }>> = {
+  tenant: undefined,
   access: none,
   origins: none,
   onNoSession: none,
