@@ -225,8 +225,11 @@ export function session<E extends SessionEnv>(
       return c.error === undefined;
     };
     if (admitRequest(exchange, options)) {
-      if (findTenant) exchange.tenant = await findTenant(c);
-      if (hasTenant) exchange.showIfAdmitted();
+      if (hasTenant) {
+        // An inherited tenant is set again, because a middleware such as `bodyLimit` may have replaced the request.
+        exchange.tenant = findTenant ? await findTenant(c) : outer.tenant;
+        exchange.showIfAdmitted();
+      }
       exchange.source = source;
       // An outer `session()` with the same stores has already read the session, and will store it.
       const isRead = outer.session && outer.source === source;

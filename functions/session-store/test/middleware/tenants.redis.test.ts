@@ -1,4 +1,5 @@
 import { type Context, Hono } from "hono";
+import { bodyLimit } from "hono/body-limit";
 import { beforeEach, describe, expect, inject, it } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { isolateWide } from "../../../../shared/kernel/isolate-wide.ts";
@@ -229,6 +230,19 @@ describe("another tenant's shared cookie", () => {
       expect([await isOpen(north), await isOpen(south)]).toEqual([true, false]);
     },
   );
+
+  it("does not reach routes whose guard inherits its tenant across bodyLimit", async () => {
+    const { annOf, env, isOpen } = fixture();
+    const [south, north] = [await annOf("south"), await annOf("north")];
+    const app = new Hono()
+      .use(optional(SOUTH), bodyLimit({ maxSize: 100 }), session())
+      .route("/mounted", sessionStore({ caller: () => null }));
+    const headers = withLongDeadline({ Cookie: `${south}; ${shared(north)}`, Origin: ORIGIN });
+    Object.assign(env, { SESSION_COOKIE_DOMAIN: "shop.test" });
+    // A body without a Content-Length makes `bodyLimit` replace the request.
+    await app.request(`${ORIGIN}/mounted/session`, { method: "DELETE", headers, body: "" }, env);
+    expect([await isOpen(north), await isOpen(south)]).toEqual([true, false]);
+  });
 
   it("is neither preferred, ended nor overwritten with SESSION_COOKIE_DOMAIN", async () => {
     const { annOf, post } = fixture();
