@@ -103,22 +103,30 @@ export class Refused extends KvError {
 }
 
 /** More causes and aggregated errors than a console prints. */
-const LOGGED_ERRORS_MAX = 1_000;
+const NESTED_ERRORS_MAX = 1_000;
+
+/** Lists what was thrown, its causes and the members of any `AggregateError`, outermost first. */
+export function nestedErrors(thrown: unknown): Readonly<Record<string, unknown>>[] {
+  const found = new Set([thrown]);
+  for (const error of found) {
+    const { cause, errors } = asRecord(error);
+    for (const inner of [cause, errors].flat())
+      if (inner && found.size < NESTED_ERRORS_MAX) found.add(inner);
+  }
+  return [...found].map(asRecord);
+}
 
 /**
  * Prepares an error from the app's code for our log. The console prints an error's enumerable properties, and the key of a
  * failed condition may be personal data. It stays readable.
  */
 export function hideKey(thrown: unknown): unknown {
-  const found = new Set([thrown]);
-  for (const error of found) {
-    if (error instanceof KvError && "key" in error) {
-      for (const holder of [error, error.problem])
+  for (const error of nestedErrors(thrown)) {
+    // `kv.request` returns a plain problem, which the app may throw as it is.
+    for (const holder of [error, asRecord(error["problem"])]) {
+      if ("code" in holder && "retryable" in holder && Object.keys(holder).includes("key"))
         Reflect.defineProperty(holder, "key", { enumerable: false });
     }
-    const { cause, errors } = asRecord(error);
-    for (const inner of [cause, errors].flat())
-      if (found.size < LOGGED_ERRORS_MAX) found.add(inner);
   }
   return thrown;
 }

@@ -69,6 +69,8 @@ describe("a handler's error", () => {
 
   it.for([
     [new Error("No mail.", { cause: new Error("Too many subrequests.") }), true],
+    [new AggregateError([new Error("No mail."), new Error("Too many subrequests.")]), true],
+    [new Error("Not saved.", { cause: { code: "redis_unavailable", detail } }), true],
     [new Error("Subrequest depth limit exceeded."), true],
     [new KvError({ code: "redis_unavailable", status: 503, retryable: true, detail }), true],
     [new Error("Too many API requests by single Worker invocation."), true],

@@ -9,6 +9,7 @@
  * Invariant: at a limit of one call per alarm, that call is the only one running, so only its handler can have used up
  * the subrequests.
  */
+import { nestedErrors } from "../../../shared/client/problem.ts";
 import { FREE_SUBREQUESTS } from "../../../shared/config/subrequest-limit.ts";
 import { isSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { isSubrequestProblem } from "../../http/problems/store-limits.ts";
@@ -17,8 +18,6 @@ import { isSubrequestProblem } from "../../http/problems/store-limits.ts";
 const OWN_REQUESTS_MAX = 10;
 /** How long a lowered limit lasts. One expensive message must not slow its group down permanently. */
 const LOWERED_LIMIT_TTL_MS = 600_000;
-/** How deep to look into `error.cause`. */
-const CAUSE_DEPTH_MAX = 5;
 
 /** One call of a handler. */
 export interface BudgetedCall {
@@ -131,14 +130,13 @@ export class SubrequestBudget {
   }
 }
 
-/** Whether a handler's error, or one of its causes, reports the limit on subrequests or on their depth. */
-export function reportsSubrequestLimit(error: unknown): boolean {
-  let cause = error;
-  for (let depth = 0; depth < CAUSE_DEPTH_MAX && cause instanceof Error; depth += 1) {
-    // The runtime gives these errors no code.
-    if (isSubrequestLimit(cause) || cause.message.includes("Subrequest depth limit")) return true;
-    if (isSubrequestProblem(cause)) return true;
-    cause = cause.cause;
-  }
-  return false;
+/** Whether a handler's error, or one that it wraps, reports the limit on subrequests or on their depth. */
+export function reportsSubrequestLimit(thrown: unknown): boolean {
+  return nestedErrors(thrown).some(
+    (error) =>
+      isSubrequestLimit(error) ||
+      isSubrequestProblem(error) ||
+      // The runtime gives this error no code.
+      (error instanceof Error && error.message.includes("Subrequest depth limit")),
+  );
 }

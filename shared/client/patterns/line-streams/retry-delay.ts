@@ -9,10 +9,9 @@ import { asRecord } from "../../../kernel/as-record.ts";
 import { exponentialDelayMs } from "../../../kernel/backoff.ts";
 import type { Random } from "../../../kernel/time.ts";
 import { DEADLINE_MS, REQUEST_TIMEOUT_MS, RETRY_AFTER_MS_MAX, RETRY_MS_MAX } from "../../limits.ts";
+import { nestedErrors } from "../../problem.ts";
 import { RetryAfterError } from "./failure.ts";
 
-/** How many errors are searched for an outage, including causes and the members of an `AggregateError`. */
-const ERRORS_MAX = 100;
 /** A requested delay grows by up to this fraction, so that a backlog does not return all at once. */
 const RETRY_AFTER_JITTER = 0.1;
 /** The date formats of RFC 9110, section 5.6.7. Some servers write the zone or the day as in an email. */
@@ -27,14 +26,11 @@ export function retryDelayMs(retryMs: number, deliveries: number): number {
 
 /** For how long the call behind a handler's error would have retried, had it not failed fast. Otherwise 0. */
 export function skippedRetriesMs(thrown: unknown): number {
-  const found = [thrown];
-  for (const error of found) {
-    const { name, problem = error, cause, errors } = asRecord(error);
+  for (const error of nestedErrors(thrown)) {
+    const { name, problem = error } = error;
     if (asRecord(problem)["storeDown"] === true) {
       return name === "LockRefused" ? 2 * REQUEST_TIMEOUT_MS : DEADLINE_MS;
     }
-    const inner = [cause, errors].flat().filter(Boolean);
-    found.push(...inner.slice(0, ERRORS_MAX - found.length));
   }
   return 0;
 }
