@@ -7,6 +7,7 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
+import { MemoryBudget, type MemoryClaim } from "../../../shared/kernel/memory-budget.ts";
 import { createTestService, withOwnHub } from "./app-fixture.ts";
 import { stalledBody } from "./stalled-body.ts";
 
@@ -49,6 +50,16 @@ async function quietWork() {
 }
 const SERVED = ["served", "served", "served"];
 
+/** An upload that has been idle for half a second is evicted first, so a slow machine would change how many are. */
+function freezeBudgetClock() {
+  const { resize } = MemoryBudget.prototype;
+  const nowMs = Date.now();
+  function resizeAtStart(this: MemoryBudget, claim: MemoryClaim, bytes: number) {
+    return resize.call(this, claim, bytes, nowMs);
+  }
+  vi.spyOn(MemoryBudget.prototype, "resize").mockImplementation(resizeAtStart);
+}
+
 beforeEach(() => {
   spyOnLog("error");
 });
@@ -90,6 +101,7 @@ describe("another tenant is served", () => {
     ["after their first byte", 1, 20],
     ["before their last byte", undefined, 18],
   ] as const)("beside uploads that stall %s", async ([, sentBytes, servedMin], { expect }) => {
+    freezeBudgetClock();
     const sizes = [...Array(4).fill(4 * 1024 * 1024), ...Array(16).fill(256 * 1024)];
     const bodies = sizes.map((size) => stalledBody('{"keys":["a"]}'.padEnd(size), sentBytes));
     const answers = bodies.map(({ stream }) => send(`POST ${STORE}/mget`, stream));
