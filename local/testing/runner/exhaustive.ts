@@ -24,7 +24,6 @@ export const EXHAUSTIVE_FILES: readonly string[] = [
   "local/cli/backup/test/round-trip.redis.test.ts",
   // A crash, an outage or a full store at every step.
   "durable-objects/bloom-sstable/test/crash.test.ts",
-  "durable-objects/bloom-sstable/test/resource-bounds.test.ts",
   "durable-objects/bloom-sstable/test/damaged-rows.test.ts",
   "durable-objects/full-storage.test.ts",
   "functions/coordinator-ring/test/full-node.redis.test.ts",
@@ -48,6 +47,7 @@ export const EXHAUSTIVE_FILES: readonly string[] = [
   // Large amounts of data.
   "durable-objects/bloom-sstable/test/legacy-tables.test.ts",
   "durable-objects/bloom-sstable/test/lists.test.ts",
+  "durable-objects/bloom-sstable/test/resource-bounds.test.ts",
   "durable-objects/bloom-sstable/test/rows-written.test.ts",
   "durable-objects/bloom-sstable/test/short-log.test.ts",
   "durable-objects/bloom-sstable/test/space.test.ts",
