@@ -21,6 +21,7 @@ export const RULE = { algorithm: "gcra", limit: 10, windowMs: DAY_MS } as const;
 /** A value that is cached with these options expires at once, and can be served stale for a day. */
 export const STALE_FOR_A_DAY = { ttlMs: 1, staleWhileRevalidateMs: DAY_MS };
 export const GROUP = { topic: "orders", group: "mails" };
+export const PAUSED_GROUP = { topic: "refunds", group: "payouts" };
 export const RESOURCE = { space: "billing", resource: "ledger" };
 
 export const clientOf = ({ url, key }: StackFile): Client =>
@@ -53,6 +54,7 @@ export async function storeSample(stack: StackFile): Promise<Sample> {
     await arena.submit(member, score);
 
   await storeMessages(kv);
+  await storePausedGroup(kv);
   return { versions, fence, cookie: await storeSession(stack) };
 }
 
@@ -105,6 +107,16 @@ async function storeMessages(kv: Client): Promise<void> {
   dataOf(await kv.request(`POST ${route}/nack`, { path, body: failure }));
   await deliver("pending");
   await topic.send("unread");
+}
+
+/** Pauses the group for the second time, so that it also records when it was last resumed. */
+async function storePausedGroup(kv: Client): Promise<void> {
+  const topic = kv.topic(PAUSED_GROUP.topic);
+  const group = topic.group(PAUSED_GROUP.group, { from: "earliest" });
+  await topic.send("held");
+  await group.pause();
+  await group.resume();
+  await group.pause();
 }
 
 /** Signs a user in, fills her cart, and returns her cookie. */

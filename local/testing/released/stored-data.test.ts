@@ -10,6 +10,7 @@ import {
   clientOf,
   GROUP,
   keyValuePatterns,
+  PAUSED_GROUP,
   PROFILE,
   RESOURCE,
   RULE,
@@ -123,18 +124,31 @@ describe.for(recordedVersions())("the data of %s", (version) => {
     ]);
   });
 
+  const poll = async (path: typeof GROUP) => {
+    const { data } = await kv.request("POST /line-streams/topics/{topic}/groups/{group}/poll", {
+      path,
+      body: { consumer: "new", max: 9, waitMs: 0 },
+    });
+    return data?.messages;
+  };
+
+  if (!["0.9.0", "0.10.0", "0.11.0", "0.12.0"].includes(version)) {
+    it("line-streams keeps a group paused until it is resumed", async ({ expect }) => {
+      const topic = kv.topic(PAUSED_GROUP.topic);
+      expect(await poll(PAUSED_GROUP)).toEqual([]);
+      expect((await topic.stats()).groups).toMatchObject([{ pausedAt: expect.any(Number) }]);
+      await topic.group(PAUSED_GROUP.group).resume();
+      expect(await poll(PAUSED_GROUP)).toMatchObject([{ payload: "held", deliveries: 1 }]);
+    });
+  }
+
   // The next test shows that the pause has lost nothing.
-  it("line-streams pauses and resumes a group that predates format 19", async ({ expect }) => {
+  it("line-streams pauses and resumes a group that has never been paused", async ({ expect }) => {
     const topic = kv.topic(GROUP.topic);
     const { groups } = await topic.stats();
     expect(groups.map(({ pausedAt }) => pausedAt)).toEqual([undefined]);
     await topic.group(GROUP.group).pause();
-    const input = { path: GROUP, body: { consumer: "new", max: 9, waitMs: 0 } };
-    const { data } = await kv.request(
-      "POST /line-streams/topics/{topic}/groups/{group}/poll",
-      input,
-    );
-    expect(data).toEqual({ messages: [] });
+    expect(await poll(GROUP)).toEqual([]);
     expect((await topic.stats()).groups).toMatchObject([
       { pausedAt: expect.any(Number), lag: 1, pending: 1, dead: 1 },
     ]);
