@@ -41,6 +41,8 @@ export interface TestServiceOptions {
   readonly bindings?: Readonly<Record<string, string>>;
   /** Whether a request without a deadline gets the service's default, instead of the longest one. */
   readonly hasDefaultDeadline?: boolean;
+  /** Replaces the deadline of every request, and may be longer than a header can ask for. */
+  readonly deadlineMs?: number;
 }
 
 /** `routes` are mounted at `/t`. */
@@ -50,8 +52,12 @@ export function createTestService({
   routes,
   bindings = {},
   hasDefaultDeadline = false,
+  deadlineMs,
 }: TestServiceOptions): TestService {
-  const app = createApp(createDepsFor(briefSleep));
+  const depsFor = createDepsFor(briefSleep);
+  const app = createApp((given, request) =>
+    depsFor(given, deadlineMs === undefined ? request : { ...request, deadlineMs }),
+  );
   if (routes !== undefined) app.route("/t", toHono(routes));
   const bound: Env = inOtherIsolate({ ...env, ...bindings });
   const works: Promise<unknown>[] = [];

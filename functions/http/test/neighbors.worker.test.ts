@@ -22,6 +22,8 @@ const { call } = createTestService({
   env: withOwnHub(env),
   key: NOISY,
   bindings: { API_KEYS: JSON.stringify(keys) },
+  // The largest batches take seconds of CPU time, which can exceed any usual deadline on a busy machine.
+  deadlineMs: 50_000,
 });
 
 const TOPIC = "/line-streams/topics/orders/messages";
