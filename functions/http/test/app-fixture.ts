@@ -5,7 +5,7 @@
 import { type Sleep, sleep } from "../../../shared/kernel/time.ts";
 import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import { createApp } from "../../app.ts";
-import { createDepsFor } from "../../runtime/deps.ts";
+import { createDepsFor, type RequestScope } from "../../runtime/deps.ts";
 import type { Endpoint } from "../endpoint.ts";
 import { toHono } from "../hono-routes.ts";
 import { ProblemSchema } from "../openapi/responses.ts";
@@ -27,7 +27,11 @@ export interface TestService {
   /** `path` may be a whole URL. Sends the API key, unless `headers` has its own Authorization, which may be empty. */
   call(
     path: string,
-    init?: RequestInit & { readonly headers?: HeadersInit },
+    init?: RequestInit & {
+      readonly headers?: HeadersInit;
+      /** Replaces the request's deadline, and may be longer than a header can ask for. */
+      readonly deadlineMs?: number;
+    },
   ): Promise<TestResponse>;
   /** What the handlers gave to `waitUntil`. */
   readonly works: Promise<unknown>[];
@@ -41,8 +45,6 @@ export interface TestServiceOptions {
   readonly bindings?: Readonly<Record<string, string>>;
   /** Whether a request without a deadline gets the service's default, instead of the longest one. */
   readonly hasDefaultDeadline?: boolean;
-  /** Replaces the deadline of every request, and may be longer than a header can ask for. */
-  readonly deadlineMs?: number;
 }
 
 /** `routes` are mounted at `/t`. */
@@ -52,13 +54,14 @@ export function createTestService({
   routes,
   bindings = {},
   hasDefaultDeadline = false,
-  deadlineMs,
 }: TestServiceOptions): TestService {
   const depsFor = createDepsFor(briefSleep);
-  const app = createApp((given, request) =>
-    depsFor(given, deadlineMs === undefined ? request : { ...request, deadlineMs }),
-  );
-  if (routes !== undefined) app.route("/t", toHono(routes));
+  function appWith(overrides: Partial<RequestScope>) {
+    const app = createApp((given, request) => depsFor(given, { ...request, ...overrides }));
+    if (routes !== undefined) app.route("/t", toHono(routes));
+    return app;
+  }
+  const defaultApp = appWith({});
   const bound: Env = inOtherIsolate({ ...env, ...bindings });
   const works: Promise<unknown>[] = [];
   const context = {
@@ -68,7 +71,8 @@ export function createTestService({
   } as unknown as ExecutionContext;
   return {
     works,
-    async call(path, init = {}) {
+    async call(path, { deadlineMs, ...init } = {}) {
+      const app = deadlineMs === undefined ? defaultApp : appWith({ deadlineMs });
       const headers = hasDefaultDeadline
         ? new Headers(init.headers)
         : withLongDeadline(init.headers);

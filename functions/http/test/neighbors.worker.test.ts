@@ -22,8 +22,6 @@ const { call } = createTestService({
   env: withOwnHub(env),
   key: NOISY,
   bindings: { API_KEYS: JSON.stringify(keys) },
-  // The largest batches take seconds of CPU time, which can exceed any usual deadline on a busy machine.
-  deadlineMs: 50_000,
 });
 
 const TOPIC = "/line-streams/topics/orders/messages";
@@ -34,6 +32,12 @@ function send(route: string, body: BodyInit | null, key = NOISY) {
   const [method = "", path = ""] = route.split(" ");
   const headers = { Authorization: `Bearer ${key}`, "Content-Type": "application/json" };
   return call(path, { method, headers, body });
+}
+
+/** The largest batches take seconds of CPU time, which can exceed any usual deadline on a busy machine. */
+function sendLargeBatch(body: string) {
+  const headers = { "Content-Type": "application/json" };
+  return call(TOPIC, { method: "POST", headers, body, deadlineMs: 50_000 });
 }
 
 const repeated = (json: string, count: number) => `[${`${json},`.repeat(count - 1)}${json}]`;
@@ -94,7 +98,7 @@ describe("another tenant is served", () => {
 
   it("beside two batches of small arrays, which are served too", async ({ expect }) => {
     const batch = batchOf(repeated("[1]", 16_000));
-    const batches = [send(`POST ${TOPIC}`, batch), send(`POST ${TOPIC}`, batch)];
+    const batches = [sendLargeBatch(batch), sendLargeBatch(batch)];
     expect(await quietWork()).toEqual(SERVED);
     expect((await Promise.all(batches)).map(({ status }) => status)).toEqual([201, 201]);
   });
@@ -166,7 +170,7 @@ describe("a body of many small values", () => {
     "is served if its payloads follow %s",
     async (name, { expect }) => {
       const batch = batchOf(repeated("[1]", 16_000)).replaceAll('"payload":', name);
-      expect((await send(`POST ${TOPIC}`, batch)).status).toBe(201);
+      expect((await sendLargeBatch(batch)).status).toBe(201);
     },
   );
 
