@@ -15,6 +15,7 @@ import { readStores } from "../../../shared/config/redis-stores.ts";
 import { partNames } from "../../../shared/config/split-variables.ts";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
 import { commandText } from "../../command-support/install-location.ts";
+import { hostsIn, isLocalHost } from "../project/local-hosts.ts";
 import { type KnownValues, toPlainValues } from "./binding-values.ts";
 import { findLocalSecrets } from "./local-secrets.ts";
 
@@ -40,17 +41,6 @@ export interface Problem {
 }
 
 const VOTER_COUNT = 3;
-
-/** Host names and addresses that work only on this machine or in its network. */
-const LOCAL_HOSTS: readonly RegExp[] = [
-  /^(.+\.)?localhost$/,
-  /\.(local|localtest\.me|internal)$/,
-  /^(127|10|0)\.\d+\.\d+\.\d+$/,
-  /^192\.168\.\d+\.\d+$/,
-  /^172\.(1[6-9]|2\d|3[01])\.\d+\.\d+$/,
-  /^169\.254\.\d+\.\d+$/,
-  /^\[(::1?|f[cd][0-9a-f]{2}:.*|fe80:.*)\]$/,
-];
 
 /** @param findConfigErrors the Worker's own validation of its bindings, so that the messages match what callers would see */
 export function deploymentProblems(
@@ -229,7 +219,7 @@ function malformedValues(
 function localAddressProblems(deployment: Deployment): readonly Problem[] {
   const addresses = ["UPSTASH_REDIS_REST_URL", "DATABASE_URL", "REDIS_NODES", "REDIS_SHARDS"];
   return addresses.flatMap(partNames).flatMap((name) => {
-    const host = urlsIn(deployment.known[name]?.value ?? "").find(isLocal);
+    const host = hostsIn(deployment.known[name]?.value ?? "").find(isLocalHost);
     if (host === undefined) return [];
     return [
       {
@@ -269,16 +259,6 @@ function voterProblems(deployment: Deployment): readonly Problem[] {
     problems.push({ what: `REDIS_NODES lists the same database twice (${duplicateHost})`, fix });
   }
   return problems;
-}
-
-/** Returns the hosts of all URLs in a value, which is either a URL or JSON that contains URLs. */
-function urlsIn(value: string): readonly string[] {
-  const urls = value.match(/[a-z]+:\/\/[^\s"']+/gi) ?? [];
-  return urls.flatMap((url) => (URL.canParse(url) ? [new URL(url).hostname] : []));
-}
-
-function isLocal(host: string): boolean {
-  return LOCAL_HOSTS.some((pattern) => pattern.test(host));
 }
 
 // Decides in which database a deploy creates the tables: the one in the secrets file or, with `--apply-schema`, the one

@@ -36,7 +36,9 @@ function projectWith(files: Files = {}, shell: NodeJS.ProcessEnv = {}) {
           file: variablesFile(other),
         })),
       dataDir,
+      stateDir: join(dir, "state"),
       stores,
+      requested: [],
       isSingleDatabase: false,
       redisPort: (await freeBases()).redisPort,
       typed: { usage: "dev", argv: [] },
@@ -68,6 +70,47 @@ describe("the variables of dev", () => {
     await close();
     expect(variables["KV_EXAMPLES"]).toBe(value);
   });
+
+  it.for([
+    ["http://localhost:8079", true],
+    ["https://redis.example", false],
+  ] as const)("override %s in vars (notice: %s)", async ([url, hasNotice], { expect }) => {
+    const { open, logged } = projectWith({
+      "wrangler.toml": `vars.UPSTASH_REDIS_REST_URL = "${url}"`,
+    });
+    const { variables, close } = await open();
+    await close();
+    expect(variables["UPSTASH_REDIS_REST_URL"]).toContain("127.0.0.1");
+    const notice = /overrides UPSTASH_REDIS_REST_URL from .*wrangler\.toml.*\.dev\.vars/;
+    expect(logged.some((line) => notice.test(line))).toBe(hasNotice);
+  });
+
+  it("leave a local Postgres in vars to the shared code that uses it", async ({ expect }) => {
+    const { open, logged } = projectWith({
+      "wrangler.toml": 'vars.DATABASE_URL = "postgres://me@localhost/app"',
+    });
+    const { variables, close } = await open(["postgres"]);
+    await close();
+    expect(variables).not.toHaveProperty("DATABASE_URL");
+    expect(logged).toContainEqual(expect.stringContaining("pass --with postgres"));
+  });
+
+  it.for([
+    ["", "durable-objects"],
+    ['import { Redis } from "@upstash/redis";', undefined],
+  ] as const)(
+    "leave the rate limits of another state folder where the code '%s' had them",
+    async ([code, store], { expect }) => {
+      const { open } = projectWith({
+        "a.ts": code,
+        "wrangler.toml": 'migrations = [{ tag = "1", new_sqlite_classes = ["LimitCounter"] }]',
+        [`state/v3/do/app-LimitCounter/${"a".repeat(64)}.sqlite`]: "",
+      });
+      const { variables, close } = await open(["redis"]);
+      await close();
+      expect(variables["RATE_LIMIT_STORE"]).toBe(store);
+    },
+  );
 
   it("extend the user's own variables, which keep working", async ({ expect }) => {
     const own = `API_KEYS='${OWN_KEYS}'\nUPSTASH_REDIS_REST_URL=https://redis.example\nDATABASE_URL=mine\n`;

@@ -15,7 +15,7 @@ import { addDevVars, removeDevVars } from "../../stack/supervisor/worker/dev-var
 import { devVarsFile, workerBindings } from "../../stack/supervisor/worker/worker-bindings.ts";
 import { STORES, type Store } from "../project/app-needs.ts";
 import { examplesValue, usesExampleGuard } from "../project/example-routes.ts";
-import { projectFiles, variable } from "../project/project.ts";
+import { hasObject, projectFiles, variable } from "../project/project.ts";
 import { EXAMPLES_VARIABLE, STORE_VARIABLES } from "../project/store-variables.ts";
 import { type StoresOptions, startStores } from "./app-stores.ts";
 import { appVariables, isExternal, undeclaredNotice, type Variables } from "./app-variables.ts";
@@ -27,12 +27,18 @@ import {
   type ProvidedWorker,
   splitDataWarnings,
 } from "./app-workers.ts";
+import {
+  hasLocalAddress,
+  isOnlyForSharedCode,
+  keepsOwnDatabase,
+  type WorkerGroup,
+} from "./own-databases.ts";
 
 const REDIS_URL = "UPSTASH_REDIS_REST_URL";
 
-export interface EnvironmentOptions extends StoresOptions, AppWorker {
-  /** The Workers that run beside the one that receives the requests. */
-  readonly others: readonly AppWorker[];
+export interface EnvironmentOptions extends StoresOptions, WorkerGroup {
+  /** Where the dev server stores the Durable Objects. */
+  readonly stateDir: string;
   /** Set by `--single-database`. */
   readonly isSingleDatabase: boolean;
 }
@@ -56,7 +62,7 @@ export async function openEnvironment(options: EnvironmentOptions): Promise<AppE
   const instance = await appInstance({ dataDir, projectDir: project.dir });
   const plan = (worker: AppWorker, localInstance: string | null): WorkerPlan => {
     const isLegacy = (worker.file.own["INSTANCE"] ?? localInstance) === LEGACY_INSTANCE;
-    const stores = localStores({ ...options, ...worker, log }, isLegacy);
+    const stores = localStores(worker, { ...options, log }, isLegacy);
     return { ...worker, instance: localInstance, isLegacy, stores };
   };
   const plans = [plan({ project, file }, instance)];
@@ -148,9 +154,15 @@ function writeVariables(
   for (const note of notes) log(note);
   const undeclared = undeclaredNotice(project, variables);
   if (undeclared !== null) log(undeclared);
-  const ignored = Object.values(STORE_VARIABLES)
+  const provided = Object.values(STORE_VARIABLES)
     .flat()
-    .filter((name) => name in variables && process.env[name] && !(name in file.own));
+    .filter((name) => name in variables && !(name in file.own));
+  const overridden = provided.filter((name) => hasLocalAddress(project, name));
+  if (overridden.length > 0)
+    log(
+      `dev overrides ${overridden.join(", ")} from ${configName(project)} with its own stores. To keep using your database, copy its variables into ${relative(".", file.path)}.`,
+    );
+  const ignored = provided.filter((name) => process.env[name]);
   if (ignored.length > 0)
     log(
       `Wrangler does not pass this shell's ${ignored.join(", ")} to the Worker, so it gets a local store. To use yours, copy the values into ${relative(".", file.path)}.`,
@@ -158,8 +170,12 @@ function writeVariables(
 }
 
 /** Selects the stores that the app needs and the user has not configured, matching the layout of any existing data. */
-function localStores(options: EnvironmentOptions, isLegacy: boolean): Store[] {
-  const { dataDir, project, file, log } = options;
+function localStores(
+  { project, file }: AppWorker,
+  options: EnvironmentOptions,
+  isLegacy: boolean,
+): Store[] {
+  const { dataDir, log } = options;
   const needed = new Set(options.stores);
   const hasRedisData = (id: string) => existsSync(join(dataDir, "redis", id));
   if (needed.has("redis-nodes")) needed.add("redis");
@@ -174,7 +190,13 @@ function localStores(options: EnvironmentOptions, isLegacy: boolean): Store[] {
   const forWorker = options.others.length > 0 ? ` for ${configName(project)}` : "";
   return STORES.filter((store) => {
     if (!needed.has(store)) return false;
-    if (!isExternal(store, file.own, [postgresPassword, ...Object.values(tokens)])) return true;
+    if (!isExternal(store, file.own, [postgresPassword, ...Object.values(tokens)])) {
+      if (!keepsOwnDatabase({ project, file }, store, options)) return true;
+      log(
+        `Using the local database in the vars of ${configName(project)}. To replace it, pass --with ${store}.`,
+      );
+      return false;
+    }
     if (store !== "redis-nodes")
       log(
         `Not starting ${store === "redis" ? "Redis" : "Postgres"}${forWorker}, because your variables configure it.`,
@@ -185,15 +207,20 @@ function localStores(options: EnvironmentOptions, isLegacy: boolean): Store[] {
 
 /**
  * Pins the rate limiter to Durable Objects if it has local data there. By default it switches to Redis as soon as one
- * is configured, which would hide its policies and counters. Wrangler stores the objects of all Workers in the first
- * one's folder.
+ * is configured, which would hide its policies and counters. Wrangler stores the objects of all Workers in one
+ * state folder, by default the first Worker's.
  */
-function limiterSetting(
-  { project, file }: AppWorker,
-  { project: first, log }: EnvironmentOptions,
-): Variables {
+function limiterSetting({ project, file }: AppWorker, options: EnvironmentOptions): Variables {
+  const { project: first, stateDir, log } = options;
   const isChosen = "RATE_LIMIT_STORE" in file.own || variable(project, "RATE_LIMIT_STORE");
-  if (isChosen || !hasStoredObjects(first.dir, "LimitCounter")) return {};
+  const hasData =
+    hasStoredObjects("LimitCounter", { projectDir: first.dir }) ||
+    // Earlier versions missed other state folders, so a Worker that already had Redis has its current data in Redis.
+    (hasStoredObjects("LimitCounter", { projectDir: first.dir, stateDir }) &&
+      hasObject(project, "LimitCounter") &&
+      !(REDIS_URL in file.own) &&
+      isOnlyForSharedCode(project, "redis", options));
+  if (isChosen || !hasData) return {};
   log(
     'The rate limiter keeps using its local data in Durable Objects. For the same in a deployment, set RATE_LIMIT_STORE to "durable-objects" in the vars of your Wrangler configuration.',
   );

@@ -149,8 +149,8 @@ interface App {
 
 /**
  * Selects which of a stack's variables the app gets. If the user has set a list such as `API_KEYS`, the stack's entries
- * go into `API_KEYS_2`. The local stores take precedence over the `vars` of the Wrangler configuration, which refer to
- * a deployment's databases.
+ * go into `API_KEYS_2`. The local stores take precedence over the `vars` of the Wrangler configuration, which usually
+ * refer to a deployment's databases.
  */
 export function appVariables(stackVariables: Variables, { project, own, stores }: App): Variables {
   const isSet = (name: string) => name in own || variable(project, name) !== undefined;

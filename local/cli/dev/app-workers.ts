@@ -5,14 +5,13 @@ import { pagePath } from "../../command-support/install-location.ts";
 import { getDependency } from "../../command-support/manifest.ts";
 import { ALL_CLASSES, neededStores, STORE_SETTINGS, type Store } from "../project/app-needs.ts";
 import { asText, valueAt } from "../project/config-file.ts";
-import { packageDir } from "../project/locate.ts";
 import {
   findBinding,
   hasObject,
   isBoundElsewhere,
   type Project,
   projectSources,
-  setting,
+  sourceDir,
   variable,
 } from "../project/project.ts";
 import { readSourceFiles } from "../project/sources.ts";
@@ -42,11 +41,23 @@ export interface ProvidedWorker extends AppWorker {
 /** The sources alone do not tell, because the imports may be in a folder that several Workers share. */
 export function usesPackage(project: Project): boolean {
   return (
-    getDependency(project.manifest, PACKAGE) !== undefined ||
-    ALL_CLASSES.some((name) => hasObject(project, name)) ||
+    usesPackageDirectly(project) ||
     mentionsPackage(projectSources(project)) ||
     workspaceSources(project).length > 0
   );
+}
+
+export function usesPackageDirectly(project: Project): boolean {
+  return (
+    getDependency(project.manifest, PACKAGE) !== undefined ||
+    ALL_CLASSES.some((name) => hasObject(project, name)) ||
+    mentionsPackage(ownSources(project))
+  );
+}
+
+/** Reads the Worker's own folder, without the code that it shares with others. */
+export function ownSources(project: Project): string[] {
+  return readSourceFiles(sourceDir(project)).map(({ text }) => text);
 }
 
 /** Lists the stores that a Worker needs, for its own code and for that of its workspace packages. */
@@ -55,10 +66,7 @@ export function workerStores(project: Project, dataDir: string): Store[] {
   const hasRedis = (id: string) => existsSync(join(dataDir, "redis", id));
   if (!hasRedis("main") || hasRedis("node-1")) return stores;
   // Before 0.13.0, shared code kept its ring, quorum and shards in the main Redis. New nodes would hide that data.
-  const isInSubfolder = asText(setting(project, "main"))?.startsWith("../");
-  const ownFiles = readSourceFiles(isInSubfolder ? packageDir(project.dir) : project.dir);
-  const ownSources = ownFiles.map(({ text }) => text);
-  const needsNodes = neededStores(ownSources, project).includes("redis-nodes");
+  const needsNodes = neededStores(ownSources(project), project).includes("redis-nodes");
   return stores.filter((store) => store !== "redis-nodes" || needsNodes);
 }
 

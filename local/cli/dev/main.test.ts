@@ -1,5 +1,5 @@
 /** @module Runs `dev` around a small server, which takes the place of a task runner. */
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -54,3 +54,21 @@ it.for([`${CONFIGS} -- node runner.cjs`, `-- node runner.cjs wrangler dev ${CONF
     expect(existsSync(join(dir, "jobs/.dev.vars"))).toBe(false);
   },
 );
+
+it("does not override a Worker's local database through the command's environment", async () => {
+  const { dir } = projectFolder({
+    "print.cjs": `console.log("exported: " + process.env.UPSTASH_REDIS_REST_URL);
+console.log(require("fs").readFileSync("site/.dev.vars", "utf8"));`,
+    "board.ts":
+      'import { leaderboard } from "edge-kv-patterns/leaderboard"; export default leaderboard();',
+    "site/index.ts": 'export { default } from "../board.ts";',
+    "site/wrangler.toml": 'main = "index.ts"',
+    "jobs/wrangler.toml": 'vars.UPSTASH_REDIS_REST_URL = "http://localhost:8079"',
+  });
+  await reserveDefaultPorts();
+  const args = [join(import.meta.dirname, "main.ts"), ...`${CONFIGS} -- node print.cjs`.split(" ")];
+  const env = { ...process.env, UPSTASH_REDIS_REST_URL: undefined };
+  const output = execFileSync(process.execPath, args, { cwd: dir, env, encoding: "utf8" });
+  expect(output).toMatch(/UPSTASH_REDIS_REST_URL=.*127\.0\.0\.1/);
+  expect(output).toContain("exported: undefined");
+});

@@ -38,6 +38,7 @@ import {
 } from "./app-workers.ts";
 import { findMount } from "./find-mount.ts";
 import { type SideWorker, startSideWorker } from "./objects/side-worker.ts";
+import { keptVariables } from "./own-databases.ts";
 import { cookieDomainWarning, examplesArguments } from "./route-host.ts";
 import { servedSecretsWarning } from "./vite.ts";
 
@@ -184,7 +185,9 @@ async function serve(run: AppRun, command: AppCommand, dataDir: string): Promise
   const environment = await openEnvironment({
     ...main,
     others,
+    requested,
     dataDir,
+    stateDir: stateDir(run),
     // Every Worker gets every store, because one's Durable Objects do the work of the others.
     stores: [
       ...[first, ...users].flatMap((one) => workerStores(one.project, dataDir)),
@@ -200,9 +203,10 @@ async function serve(run: AppRun, command: AppCommand, dataDir: string): Promise
   try {
     throwIfStopped(stopped);
     const fileOf = (one: Project) => (others.find((other) => other.project === one) ?? main).file;
-    // All Workers share the command's environment, which would override their `.env` files.
-    const shared = Object.entries(environment.variables).filter(([name]) =>
-      others.every((other) => !(name in other.file.own)),
+    // All Workers share the command's environment, which would override their `.env` files and `vars`.
+    const kept = others.flatMap((other) => keptVariables(other, { ...main, others, requested }));
+    const shared = Object.entries(environment.variables).filter(
+      ([name]) => !kept.includes(name) && others.every((other) => !(name in other.file.own)),
     );
     const env = commandEnvironment(own, fileOf(project), Object.fromEntries(shared));
     if (own !== null && isNodeDevServer(own))

@@ -99,13 +99,16 @@ export function variable(project: Project, name: string): string | undefined {
   return value === undefined || typeof value === "string" ? asText(value) : JSON.stringify(value);
 }
 
-/**
- * Reads the project's source files, and the code that it imports from other folders. The configuration may be in a
- * separate folder next to the code.
- */
+/** The folder of the project's own code. The configuration may be in a separate folder next to the code. */
+export function sourceDir(project: Project): string {
+  const isConfigInSubfolder = asText(setting(project, "main"))?.startsWith("../");
+  return isConfigInSubfolder ? packageDir(project.dir) : project.dir;
+}
+
+/** Reads the project's source files, and the code that it imports from other folders. */
 export function projectFiles(project: Project): SourceFile[] {
   const main = asText(setting(project, "main")) ?? "";
-  const dir = main.startsWith("../") ? packageDir(project.dir) : project.dir;
+  const dir = sourceDir(project);
   const files = readSourceFiles(dir);
   return [...files, ...readSharedModules(files, { dir, entry: resolve(project.dir, main) })];
 }

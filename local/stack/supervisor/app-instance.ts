@@ -39,18 +39,21 @@ export async function existingInstance({
   return isLegacy ? LEGACY_INSTANCE : undefined;
 }
 
-/** Whether `wrangler dev` has stored an object of this class in the project. */
-export function hasStoredObjects(projectDir: string, className: string): boolean {
-  return listFolder(objectsDir(projectDir)).some(
+/** Whether a dev server has stored an object of this class in the project's state folder. */
+export function hasStoredObjects(
+  className: string,
+  { projectDir, stateDir }: { readonly projectDir: string; readonly stateDir?: string },
+): boolean {
+  const dir = objectsDir(projectDir, stateDir);
+  return listFolder(dir).some(
     (namespace) =>
       namespace.endsWith(`-${className}`) &&
-      listFolder(join(objectsDir(projectDir), namespace)).some((file) =>
-        /^[0-9a-f]{64}\./.test(file),
-      ),
+      listFolder(join(dir, namespace)).some((file) => /^[0-9a-f]{64}\./.test(file)),
   );
 }
 
-const objectsDir = (projectDir: string) => join(projectDir, ".wrangler", "state", "v3", "do");
+const objectsDir = (projectDir: string, stateDir = join(projectDir, ".wrangler", "state")) =>
+  join(stateDir, "v3", "do");
 
 /**
  * The Durable Objects with fixed names: coordinators and the list of stores, the list of lock spaces, and rate limit
