@@ -9,6 +9,7 @@ import {
   existingInstance,
   hasStoredObjects,
   LEGACY_INSTANCE,
+  wranglerStateDir,
 } from "../../stack/supervisor/app-instance.ts";
 import { loadSecrets } from "../../stack/supervisor/secrets.ts";
 import { addDevVars, removeDevVars } from "../../stack/supervisor/worker/dev-vars.ts";
@@ -176,7 +177,7 @@ function localStores(
   isLegacy: boolean,
 ): Store[] {
   const { dataDir, log } = options;
-  const needed = new Set(options.stores);
+  const needed = new Set([...options.stores, ...options.requested]);
   const hasRedisData = (id: string) => existsSync(join(dataDir, "redis", id));
   if (needed.has("redis-nodes")) needed.add("redis");
   // Locks and rate limits would otherwise use the configured Redis, whose token only the deployment has.
@@ -213,14 +214,15 @@ function localStores(
 function limiterSetting({ project, file }: AppWorker, options: EnvironmentOptions): Variables {
   const { project: first, stateDir, log } = options;
   const isChosen = "RATE_LIMIT_STORE" in file.own || variable(project, "RATE_LIMIT_STORE");
+  if (isChosen) return {};
   const hasData =
-    hasStoredObjects("LimitCounter", { projectDir: first.dir }) ||
+    hasStoredObjects(wranglerStateDir(first.dir), "LimitCounter") ||
     // Earlier versions missed other state folders, so a Worker that already had Redis has its current data in Redis.
-    (hasStoredObjects("LimitCounter", { projectDir: first.dir, stateDir }) &&
+    (hasStoredObjects(stateDir, "LimitCounter") &&
       hasObject(project, "LimitCounter") &&
       !(REDIS_URL in file.own) &&
       isOnlyForSharedCode(project, "redis", options));
-  if (isChosen || !hasData) return {};
+  if (!hasData) return {};
   log(
     'The rate limiter keeps using its local data in Durable Objects. For the same in a deployment, set RATE_LIMIT_STORE to "durable-objects" in the vars of your Wrangler configuration.',
   );

@@ -41,17 +41,20 @@ export interface ProvidedWorker extends AppWorker {
 /** The sources alone do not tell, because the imports may be in a folder that several Workers share. */
 export function usesPackage(project: Project): boolean {
   return (
-    usesPackageDirectly(project) ||
+    declaresPackage(project) ||
     mentionsPackage(projectSources(project)) ||
     workspaceSources(project).length > 0
   );
 }
 
 export function usesPackageDirectly(project: Project): boolean {
+  return declaresPackage(project) || mentionsPackage(ownSources(project));
+}
+
+function declaresPackage(project: Project): boolean {
   return (
     getDependency(project.manifest, PACKAGE) !== undefined ||
-    ALL_CLASSES.some((name) => hasObject(project, name)) ||
-    mentionsPackage(ownSources(project))
+    ALL_CLASSES.some((name) => hasObject(project, name))
   );
 }
 

@@ -182,17 +182,14 @@ async function serve(run: AppRun, command: AppCommand, dataDir: string): Promise
   const others = (requested.length > 0 ? rest : users).map((one) =>
     prepareOtherWorker(one, dataDir),
   );
+  const group = { ...main, others, requested };
+  const objectsDir = stateDir(run);
   const environment = await openEnvironment({
-    ...main,
-    others,
-    requested,
+    ...group,
     dataDir,
-    stateDir: stateDir(run),
+    stateDir: objectsDir,
     // Every Worker gets every store, because one's Durable Objects do the work of the others.
-    stores: [
-      ...[first, ...users].flatMap((one) => workerStores(one.project, dataDir)),
-      ...requested,
-    ],
+    stores: [first, ...users].flatMap((one) => workerStores(one.project, dataDir)),
     isSingleDatabase: options["single-database"],
     redisPort: options["redis-port"],
     typed,
@@ -204,7 +201,7 @@ async function serve(run: AppRun, command: AppCommand, dataDir: string): Promise
     throwIfStopped(stopped);
     const fileOf = (one: Project) => (others.find((other) => other.project === one) ?? main).file;
     // All Workers share the command's environment, which would override their `.env` files and `vars`.
-    const kept = others.flatMap((other) => keptVariables(other, { ...main, others, requested }));
+    const kept = others.flatMap((other) => keptVariables(other, group));
     const shared = Object.entries(environment.variables).filter(
       ([name]) => !kept.includes(name) && others.every((other) => !(name in other.file.own)),
     );
@@ -227,7 +224,7 @@ async function serve(run: AppRun, command: AppCommand, dataDir: string): Promise
       { ...command, args },
       {
         project,
-        objectsDir: stateDir(run),
+        objectsDir,
         otherPorts: own === null ? otherServerPorts(servers) : [],
         environment,
         env,

@@ -39,12 +39,9 @@ export async function existingInstance({
   return isLegacy ? LEGACY_INSTANCE : undefined;
 }
 
-/** Whether a dev server has stored an object of this class in the project's state folder. */
-export function hasStoredObjects(
-  className: string,
-  { projectDir, stateDir }: { readonly projectDir: string; readonly stateDir?: string },
-): boolean {
-  const dir = objectsDir(projectDir, stateDir);
+/** Whether a dev server has stored an object of this class in a state folder. */
+export function hasStoredObjects(stateDir: string, className: string): boolean {
+  const dir = objectsDir(stateDir);
   return listFolder(dir).some(
     (namespace) =>
       namespace.endsWith(`-${className}`) &&
@@ -52,8 +49,10 @@ export function hasStoredObjects(
   );
 }
 
-const objectsDir = (projectDir: string, stateDir = join(projectDir, ".wrangler", "state")) =>
-  join(stateDir, "v3", "do");
+export const wranglerStateDir = (projectDir: string): string =>
+  join(projectDir, ".wrangler", "state");
+
+const objectsDir = (stateDir: string) => join(stateDir, "v3", "do");
 
 /**
  * The Durable Objects with fixed names: coordinators and the list of stores, the list of lock spaces, and rate limit
@@ -62,11 +61,10 @@ const objectsDir = (projectDir: string, stateDir = join(projectDir, ".wrangler",
 const LEGACY_OBJECTS = ["", "/main", "/main/policies"].map((rest) => LEGACY_INSTANCE + rest);
 
 function hasLegacyObjects(projectDir: string): boolean {
-  return listFolder(objectsDir(projectDir)).some((namespace) =>
+  const dir = objectsDir(wranglerStateDir(projectDir));
+  return listFolder(dir).some((namespace) =>
     LEGACY_OBJECTS.some((name) =>
-      existsSync(
-        join(objectsDir(projectDir), namespace, `${objectId({ namespace, name })}.sqlite`),
-      ),
+      existsSync(join(dir, namespace, `${objectId({ namespace, name })}.sqlite`)),
     ),
   );
 }
