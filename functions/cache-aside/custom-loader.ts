@@ -37,6 +37,7 @@ const PLACEHOLDER_VERSION = "0";
  * A refresh's cursor is this plus the entry's `loadedAtMs`, which puts it between the cursors of waiting callers: times
  * in milliseconds, and grants in microseconds. Clients return it unchanged, so invariant 5 holds for older ones too. A
  * Worker of 0.12.0 or earlier takes it for the cursor of a replaced entry, and leaves the refresh to a later read.
+ * After a `forget`, it still grants the lease, so the invariant needs both requests to reach newer Workers.
  */
 const REFRESH_CURSOR_BASE = 10 ** 14;
 
