@@ -265,6 +265,39 @@ describe("a device that sleeps in mid-call", () => {
     expect([error, attempts.length]).toEqual([FORGOTTEN, 2]);
   });
 
+  it.for([
+    [1_000, ["unknown", "written"], 3],
+    [MINUTE_MS, ["unknown", "unknown"], 2],
+  ] as const)(
+    "for %i ms before a shared update is resent ends with %j",
+    async ([ms, outcomes, writes]) => {
+      const lostWriter = fail(503, { code: "own_limit", outcome: "unknown" });
+      const { service, attempts } = scripted([lostWriter, conflict]);
+      const existing = () => Response.json(1, { headers: { ETag: '"7"' } });
+      const fetch: typeof service.fetch = async (url, init) => {
+        if (init.method === "GET") return existing();
+        if (attempts.length === 1) sleep(ms);
+        return await service.fetch(url, init);
+      };
+      const keys = createValues(
+        { ...service, fetch, isFinal: ({ code }) => code === "own_limit" },
+        KEY_PATH,
+      );
+      const results = Promise.all(
+        [1, 2].map((value) =>
+          keys
+            .update("k", () => value)
+            .then(
+              () => "written",
+              (error) => error.outcome,
+            ),
+        ),
+      );
+      await vi.runAllTimersAsync();
+      expect([(await results).sort(), attempts.length]).toEqual([outcomes, writes]);
+    },
+  );
+
   it("does not resend the write of an earlier call", async () => {
     const attemptsInDoubt: AttemptsInDoubt = new Set();
     await write([hang], { attemptsInDoubt, deadlineMs: 100 });

@@ -12,7 +12,12 @@
 import { asRecord } from "../../../../kernel/as-record.ts";
 import type { Waiter } from "../../../../kernel/wait-queue.ts";
 import type { AttemptsInDoubt } from "../../../call/request.ts";
-import { UPDATE_ATTEMPTS_MAX, UPDATE_GROUP_MAX } from "../../../limits.ts";
+import {
+  DEADLINE_MS_MAX,
+  UPDATE_ATTEMPTS_MAX,
+  UPDATE_GROUP_MAX,
+  UPDATE_RESEND_MS_MAX,
+} from "../../../limits.ts";
 import { KvError } from "../../../problem.ts";
 import type { Content } from "../value-codec.ts";
 
@@ -74,6 +79,8 @@ export class Round {
   /** No change begins after this time. */
   closesAtMs = 0;
   draft: Content | undefined;
+  /** The time since the write was first sent, including any that the device slept. */
+  writeAgeMs?: () => number;
   readonly #ticket: number;
   readonly #startedAtMs: number;
   #stored: StoredEntry | null = null;
@@ -159,9 +166,10 @@ export class Round {
   fail(error: unknown): boolean {
     if (this.step === "ended") return false;
     const { status, code, outcome, neverApplied } = asRecord(error);
+    const isForgotten = (this.writeAgeMs?.() ?? 0) >= UPDATE_RESEND_MS_MAX + DEADLINE_MS_MAX;
     if (outcome === "applied") this.#end((_, result) => ("error" in result ? result : { error }));
     else if (outcome === "unknown") this.#end(() => ({ error }));
-    else if (this.#write?.isResent && !neverApplied) this.giveUp();
+    else if (this.#write?.isResent && (!neverApplied || isForgotten)) this.giveUp();
     else if (status === 412 || code === "contended") {
       this.#end(({ attempts }) => (attempts < UPDATE_ATTEMPTS_MAX ? null : { error }));
       return true;
