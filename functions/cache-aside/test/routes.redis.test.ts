@@ -2,6 +2,8 @@ import { describe, it, onTestFinished, vi } from "vitest";
 import { holdDelays } from "../../../local/testing/faults/hold-delays.ts";
 import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
+import { STALLED_MS_MAX } from "../../../shared/kernel/deadline.ts";
+import { DEADLINE_MS_MAX } from "../../http/request/headers.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { cacheAside } from "../index.ts";
 import { GRANT_TTL_MS, LEASE_MS } from "../redis/cache.ts";
@@ -188,39 +190,55 @@ describe("while Postgres is down", () => {
   });
 });
 
-/** Makes the Worker's reads respect another read's lease for as long as its grant lasts, which outlasts any stall. */
-function lengthenLeases(): void {
+/**
+ * Makes the next read wait for another read's lease until its deadline, however slow the machine is. The lease lasts as
+ * long as its grant, and the clock jumps past the deadline after the first poll. In real time, the last poll has so short
+ * a timeout that the read may bypass Redis instead.
+ *
+ * @returns a function that counts the requests for the lease.
+ */
+function outlastNextRead(): () => number {
   const realFetch = fetch;
+  const realNow = Date.now;
+  let leaseRequests = 0;
+  const clock = vi
+    .spyOn(Date, "now")
+    .mockImplementation(
+      () => realNow() + (leaseRequests > 1 ? DEADLINE_MS_MAX + STALLED_MS_MAX : 0),
+    );
   // Matches the wait and its maximum.
   const leaseArgument = new RegExp(
     `${LEASE_MS}(?="?,"?${GRANT_TTL_MS})|(?<="absent","?)${LEASE_MS}`,
     "g",
   );
-  const spy = vi.spyOn(globalThis, "fetch").mockImplementation((url, init) =>
-    realFetch(url, {
-      ...init,
-      body: String(init?.body).replace(leaseArgument, `${GRANT_TTL_MS}`),
-    }),
-  );
-  onTestFinished(() => spy.mockRestore());
+  const spy = vi.spyOn(globalThis, "fetch").mockImplementation(async (url, init) => {
+    const body = String(init?.body).replace(leaseArgument, `${GRANT_TTL_MS}`);
+    const response = await realFetch(url, { ...init, body });
+    if (body !== init?.body) leaseRequests += 1;
+    return response;
+  });
+  onTestFinished(() => {
+    spy.mockRestore();
+    clock.mockRestore();
+  });
+  return () => leaseRequests;
 }
 
 describe("a slow database", () => {
   it("returns 504 to reads that are waiting for another read to load the item", async ({
     expect,
   }) => {
-    ignoreStalls();
     const { put, get } = isolate();
     await put("slow", '"v"');
     const loader = createService(addresses(), { redis: withLongTimeouts(direct) });
     const held = loader.holdNextQuery();
     const first = loader.read({ instance: "routes", tenant: "test", id: "slow" }, 60_000);
     const release = await held;
-    lengthenLeases();
-    expect(problemOf(await get("slow", { "Kv-Deadline-Ms": `${LEASE_MS + 500}` }))).toMatchObject({
-      status: 504,
-      code: "deadline",
-    });
+    const leaseRequests = outlastNextRead();
+    const waiter = await get("slow");
+    expect(problemOf(waiter)).toMatchObject({ status: 504, code: "deadline" });
+    expect(waiter.text).toContain("Another request is loading this value");
+    expect(leaseRequests()).toBe(2);
     release();
     expect(formatRead(await first)).toBe('miss "v"');
     await loader.settled();
