@@ -96,15 +96,17 @@ describe("the variables of dev", () => {
   });
 
   it.for([
-    ["", "durable-objects"],
-    ['import { Redis } from "@upstash/redis";', undefined],
+    [{}, "durable-objects"],
+    [{ "a.ts": 'import { Redis } from "@upstash/redis";' }, undefined],
+    [{ ".dev.vars": "UPSTASH_REDIS_REST_URL=https://redis.example" }, undefined],
+    [{ "wrangler.toml": "" }, undefined],
   ] as const)(
-    "leave the rate limits of another state folder where the code '%s' had them",
-    async ([code, store], { expect }) => {
+    "leave the rate limits of another state folder where a Worker with %j had them",
+    async ([files, store], { expect }) => {
       const { open } = projectWith({
-        "a.ts": code,
         "wrangler.toml": 'migrations = [{ tag = "1", new_sqlite_classes = ["LimitCounter"] }]',
         [`state/v3/do/app-LimitCounter/${"a".repeat(64)}.sqlite`]: "",
+        ...files,
       });
       const { variables, close } = await open(["redis"]);
       await close();
