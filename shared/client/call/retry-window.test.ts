@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
+import { ensureDefinition } from "../methods/ensure-definition.ts";
 import { createValues } from "../patterns/key-value/methods.ts";
 import { failOpen } from "../patterns/rate-limiting/fail-open.ts";
 import { call, type Service } from "./call.ts";
@@ -305,6 +306,24 @@ describe("a device that sleeps in mid-call", () => {
     const { error, attempts } = await write([], { attemptsInDoubt });
     expect([error, attempts]).toEqual([FORGOTTEN, []]);
   });
+
+  it.for([
+    ["a lost response", dropAfter(10), 1_000, undefined, 5],
+    ["a lost response", dropAfter(10), MINUTE_MS, FORGOTTEN, 4],
+    ["a certain failure", fail(503, { outcome: "not_applied" }), MINUTE_MS, undefined, 5],
+  ] as const)(
+    "resends a score after %s only in time, if it has to store the board again (%#)",
+    async ([, firstAttempt, ms, error, requests]) => {
+      const stored: Step = async () => Response.json({});
+      const missing = fail(404, { code: "no_such_board" });
+      const { service, attempts } = scripted([stored, firstAttempt, missing, asleep(ms, stored)]);
+      const path = { board: crypto.randomUUID() };
+      const board = { route: "PUT /leaderboard/boards/{board}", path, definition: {} } as const;
+      const submitted = ensureDefinition(service, board)(SCORE, { path });
+      await vi.runAllTimersAsync();
+      expect([(await submitted).error, attempts.length]).toEqual([error, requests]);
+    },
+  );
 
   it("still reports an outcome that is certain", async () => {
     const applied = fail(503, { outcome: "applied" });

@@ -22,6 +22,7 @@ import {
   REFRESH_RETRY_MS,
   REFRESH_TIMEOUT_MS,
 } from "../limits.ts";
+import { startStopwatch } from "../platform/stopwatch.ts";
 import type { Problem } from "../problem.ts";
 import { type Dispatch, dispatcher } from "./invoke.ts";
 import { roundDurations } from "./options.ts";
@@ -137,23 +138,26 @@ export function ensureDefinition(
       isCarried ? { ...input, definition: { body: json, revision, isStored, onOutdated } } : input,
     );
   /**
-   * Resends a call that found no matching definition. It reuses the idempotency key, because an attempt of the first
-   * call may still arrive.
+   * Stores the definition for a call that found no matching one, and resends that call. An attempt of the first call may
+   * still arrive, so the second inherits its idempotency key and its age.
    */
-  const resend = async (route: Route, input: Input, firstError: Problem, failure?: ApiResult) => {
+  const resend = async (route: Route, input: Input, firstError: Problem, ageMs: () => number) => {
     const { idempotencyKey = input.idempotencyKey, outcome } = firstError;
-    const result = failure ?? (await send(route, { ...input, idempotencyKey }, true));
+    const { doubtAgeMs = outcome === "unknown" ? ageMs : undefined } = input;
+    const result =
+      (await store(input)) ?? (await send(route, { ...input, idempotencyKey, doubtAgeMs }, true));
     const isUnknown = outcome === "unknown" && result.error?.outcome === "not_applied";
     return isUnknown ? { error: { ...result.error, outcome } } : result;
   };
   return async (route, input) => {
     const { isStored = false, dueAtMs = 0 } = statuses.get(id) ?? {};
     const isDue = service.clock() >= dueAtMs;
+    const ageMs = startStopwatch(service.clock);
     if (!isCarried || (travels !== true && !travels(route))) {
       const refreshing = isStored && isDue ? refresh(input) : undefined;
       const failure = await (isStored ? refreshing : store(input));
       const result = failure ?? (await send(route, input, true));
-      return isMissing(result) ? resend(route, input, result.error, await store(input)) : result;
+      return isMissing(result) ? resend(route, input, result.error, ageMs) : result;
     }
     // Set the status first, so that concurrent calls do not verify it too.
     if (isDue) setStatus(isStored, REFRESH_TIMEOUT_MS);
@@ -162,7 +166,7 @@ export function ensureDefinition(
       isOutdated = true;
     };
     const result = await send(route, input, isStored, isDue ? onOutdated : undefined);
-    if (isMissing(result)) return resend(route, input, result.error, await store(input));
+    if (isMissing(result)) return resend(route, input, result.error, ageMs);
     if (isOutdated) await refresh(input);
     else if (isDue && !result.error && !isOutage?.(result)) setStatus(true, DEFINITION_TTL_MS);
     return result;
