@@ -307,23 +307,45 @@ describe("a device that sleeps in mid-call", () => {
     expect([error, attempts]).toEqual([FORGOTTEN, []]);
   });
 
-  it.for([
-    ["a lost response", dropAfter(10), 1_000, undefined, 5],
-    ["a lost response", dropAfter(10), MINUTE_MS, FORGOTTEN, 4],
-    ["a certain failure", fail(503, { outcome: "not_applied" }), MINUTE_MS, undefined, 5],
-  ] as const)(
-    "resends a score after %s only in time, if it has to store the board again (%#)",
-    async ([, firstAttempt, ms, error, requests]) => {
-      const stored: Step = async () => Response.json({});
-      const missing = fail(404, { code: "no_such_board" });
-      const { service, attempts } = scripted([stored, firstAttempt, missing, asleep(ms, stored)]);
+  describe("while it stores a missing board for a score", () => {
+    const stored: Step = async () => Response.json({});
+    const missing = fail(404, { code: "no_such_board" });
+    const lost = dropAfter(10);
+
+    async function submit(steps: readonly Step[]) {
+      const { service, attempts } = scripted(steps);
       const path = { board: crypto.randomUUID() };
       const board = { route: "PUT /leaderboard/boards/{board}", path, definition: {} } as const;
       const submitted = ensureDefinition(service, board)(SCORE, { path });
       await vi.runAllTimersAsync();
-      expect([(await submitted).error, attempts.length]).toEqual([error, requests]);
-    },
-  );
+      return { ...(await submitted), requests: attempts.length };
+    }
+
+    it("does not resend a score that may have been forgotten", async () => {
+      const result = await submit([stored, lost, missing, asleep(MINUTE_MS, stored)]);
+      expect(result).toEqual({ error: FORGOTTEN, requests: 4 });
+    });
+
+    it.for<[string, Step[]]>([
+      ["the sleep was short", [stored, lost, missing, asleep(1_000, stored)]],
+      ["it slept before the first attempt", [asleep(MINUTE_MS, stored), lost, missing, stored]],
+      ["no attempt is in doubt", [stored, missing, asleep(MINUTE_MS, stored)]],
+    ])("resends the score if %s", async ([, steps]) => {
+      expect(await submit(steps)).toMatchObject({
+        data: { version: "1" },
+        requests: steps.length + 1,
+      });
+    });
+
+    it.for([
+      [1_000, expect.any(String)],
+      [MINUTE_MS, undefined],
+    ])("offers the score's key only in time, if that fails after %i ms", async ([ms, key]) => {
+      const rejected = asleep(ms, fail(403, { code: "forbidden" }));
+      const { error } = await submit([stored, lost, missing, rejected]);
+      expect([error?.outcome, error?.idempotencyKey]).toEqual(["unknown", key]);
+    });
+  });
 
   it("still reports an outcome that is certain", async () => {
     const applied = fail(503, { outcome: "applied" });

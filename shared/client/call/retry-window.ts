@@ -40,7 +40,10 @@ export function needsRetryWindow(request: ApiRequest): boolean {
  * How long a store that is not busy remembers an attempt. Unlimited where a retry does not depend on that, as for locks
  * and consumers.
  */
-export function retentionMs({ route, idempotencyKey }: ApiRequest): number {
+export function retentionMs({
+  route,
+  idempotencyKey,
+}: Pick<ApiRequest, "route" | "idempotencyKey">): number {
   const { forgetsSoon, forgetsWhenBusy, retainsOwnKeys = !forgetsWhenBusy } = retryRules(route);
   if (forgetsSoon) return MINUTE_MS;
   if (idempotencyKey === undefined) return Number.POSITIVE_INFINITY;

@@ -90,7 +90,7 @@ describe("a write that is sent again after its definition was stored", () => {
     const { error } = await dispatch("POST /leaderboard/boards/{board}/scores", {});
     expect([keys, error]).toEqual([
       [undefined, "generated"],
-      { ...UNAVAILABLE, outcome: "unknown" },
+      { ...UNAVAILABLE, outcome: "unknown", idempotencyKey: "generated" },
     ]);
   });
 });

@@ -15,6 +15,7 @@ import { warnOnce } from "../../kernel/warnings.ts";
 import type { Service } from "../call/call.ts";
 import type { Input } from "../call/request.ts";
 import type { ApiResult } from "../call/response.ts";
+import { retentionMs } from "../call/retry-window.ts";
 import type { Route } from "../call/routes.ts";
 import {
   DEFINITION_TTL_MS,
@@ -141,21 +142,29 @@ export function ensureDefinition(
    * Stores the definition for a call that found no matching one, and resends that call. An attempt of the first call may
    * still arrive, so the second inherits its idempotency key and its age.
    */
-  const resend = async (route: Route, input: Input, firstError: Problem, ageMs: () => number) => {
+  const resend = async (
+    route: Route,
+    input: Input,
+    firstError: Problem,
+    ageMs: () => number,
+  ): Promise<ApiResult> => {
     const { idempotencyKey = input.idempotencyKey, outcome } = firstError;
     const { doubtAgeMs = outcome === "unknown" ? ageMs : undefined } = input;
     const result =
       (await store(input)) ?? (await send(route, { ...input, idempotencyKey, doubtAgeMs }, true));
-    const isUnknown = outcome === "unknown" && result.error?.outcome === "not_applied";
-    return isUnknown ? { error: { ...result.error, outcome } } : result;
+    if (!doubtAgeMs || result.error?.outcome !== "not_applied") return result;
+    // The error may be that of the PUT, which has no key for the caller's own retry.
+    const offersKey =
+      idempotencyKey !== undefined && doubtAgeMs() < retentionMs({ route, idempotencyKey });
+    return { error: { ...result.error, outcome: "unknown", ...(offersKey && { idempotencyKey }) } };
   };
   return async (route, input) => {
     const { isStored = false, dueAtMs = 0 } = statuses.get(id) ?? {};
     const isDue = service.clock() >= dueAtMs;
-    const ageMs = startStopwatch(service.clock);
     if (!isCarried || (travels !== true && !travels(route))) {
       const refreshing = isStored && isDue ? refresh(input) : undefined;
       const failure = await (isStored ? refreshing : store(input));
+      const ageMs = startStopwatch(service.clock);
       const result = failure ?? (await send(route, input, true));
       return isMissing(result) ? resend(route, input, result.error, ageMs) : result;
     }
@@ -165,6 +174,7 @@ export function ensureDefinition(
     const onOutdated = () => {
       isOutdated = true;
     };
+    const ageMs = startStopwatch(service.clock);
     const result = await send(route, input, isStored, isDue ? onOutdated : undefined);
     if (isMissing(result)) return resend(route, input, result.error, ageMs);
     if (isOutdated) await refresh(input);
