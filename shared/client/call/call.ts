@@ -85,7 +85,7 @@ export interface Service {
 }
 
 /** Has no idempotency key, because the caller's own retry could repeat the write too. */
-const forgottenWrite = (): Problem => ({
+export const forgottenWrite = (): Problem => ({
   code: "no_answer",
   status: 0,
   retryable: false,

@@ -1,7 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { ensureDefinition } from "../methods/ensure-definition.ts";
+import { dispatcher } from "../methods/invoke.ts";
 import { createValues } from "../patterns/key-value/methods.ts";
+import { groupDispatcher } from "../patterns/line-streams/topic-definition.ts";
 import { failOpen } from "../patterns/rate-limiting/fail-open.ts";
 import { call, type Service } from "./call.ts";
 import type { AttemptsInDoubt, Input } from "./request.ts";
@@ -227,6 +229,7 @@ it("a contended write still offers its idempotency key, because its key may be q
 describe("a device that sleeps in mid-call", () => {
   const [MINUTE_MS, DAY_MS] = [60_000, 86_400_000];
   const SCORE = "POST /leaderboard/boards/{board}/scores";
+  const PAUSE = "PUT /line-streams/topics/{topic}/groups/{group}/paused";
   const OWN_KEY = { idempotencyKey: "mine" };
   const FORGOTTEN = {
     code: "no_answer",
@@ -307,43 +310,53 @@ describe("a device that sleeps in mid-call", () => {
     expect([error, attempts]).toEqual([FORGOTTEN, []]);
   });
 
-  describe("while it stores a missing board for a score", () => {
+  describe.for(["board", "group"] as const)("while it creates a missing %s", (kind) => {
     const stored: Step = async () => Response.json({});
-    const missing = fail(404, { code: "no_such_board" });
+    const missing = fail(404, { code: `no_such_${kind}` });
     const lost = dropAfter(10);
 
-    async function submit(steps: readonly Step[]) {
-      const { service, attempts } = scripted(steps);
-      const path = { board: crypto.randomUUID() };
+    /** Submits a score, whose board is stored first, or pauses a group with an empty definition, which is not. */
+    async function send(steps: readonly Step[]) {
+      // A sleep before the write is first sent must not count.
+      const firstPut = asleep(MINUTE_MS, stored);
+      const { service } = scripted(kind === "board" ? [firstPut, ...steps] : steps);
+      const fetch = vi.spyOn(service, "fetch");
+      const path = { board: crypto.randomUUID(), topic: "t", group: "g" };
       const board = { route: "PUT /leaderboard/boards/{board}", path, definition: {} } as const;
-      const submitted = ensureDefinition(service, board)(SCORE, { path });
+      const pending =
+        kind === "board"
+          ? ensureDefinition(service, board)(SCORE, { path })
+          : groupDispatcher(service, dispatcher(service), path, {})(PAUSE, { path });
       await vi.runAllTimersAsync();
-      return { ...(await submitted), requests: attempts.length };
+      const keys = fetch.mock.calls.flatMap(
+        ([, { headers }]) => new Headers(headers).get("Idempotency-Key") ?? [],
+      );
+      return { result: await pending, keys };
     }
 
-    it("does not resend a score that may have been forgotten", async () => {
-      const result = await submit([stored, lost, missing, asleep(MINUTE_MS, stored)]);
-      expect(result).toEqual({ error: FORGOTTEN, requests: 4 });
+    it("does not resend a write that may have been forgotten", async () => {
+      const { result, keys } = await send([lost, missing, asleep(MINUTE_MS, stored)]);
+      expect([result, keys.length]).toEqual([{ error: FORGOTTEN }, 2]);
     });
 
     it.for<[string, Step[]]>([
-      ["the sleep was short", [stored, lost, missing, asleep(1_000, stored)]],
-      ["it slept before the first attempt", [asleep(MINUTE_MS, stored), lost, missing, stored]],
-      ["no attempt is in doubt", [stored, missing, asleep(MINUTE_MS, stored)]],
-    ])("resends the score if %s", async ([, steps]) => {
-      expect(await submit(steps)).toMatchObject({
-        data: { version: "1" },
-        requests: steps.length + 1,
-      });
+      ["the sleep was short", [lost, missing, asleep(1_000, stored)]],
+      ["no attempt is in doubt", [missing, asleep(MINUTE_MS, stored)]],
+    ])("resends the write with the same key if %s", async ([, steps]) => {
+      const { result, keys } = await send(steps);
+      expect([result.data, keys]).toEqual([{ version: "1" }, steps.map(() => keys[0])]);
     });
 
-    it.for([
-      [1_000, expect.any(String)],
-      [MINUTE_MS, undefined],
-    ])("offers the score's key only in time, if that fails after %i ms", async ([ms, key]) => {
-      const rejected = asleep(ms, fail(403, { code: "forbidden" }));
-      const { error } = await submit([stored, lost, missing, rejected]);
-      expect([error?.outcome, error?.idempotencyKey]).toEqual(["unknown", key]);
+    it("allows the caller's own retry only in time, if that fails", async () => {
+      const down = fail(503, { code: "redis_unavailable", retryAfterMs: MINUTE_MS });
+      const { result, keys } = await send([lost, missing, asleep(1_000, down)]);
+      expect(result.error).toMatchObject({
+        outcome: "unknown",
+        retryable: true,
+        idempotencyKey: keys[0],
+      });
+      const late = await send([lost, missing, asleep(MINUTE_MS, down)]);
+      expect(late.result.error).toEqual(FORGOTTEN);
     });
   });
 

@@ -15,7 +15,6 @@ import { warnOnce } from "../../kernel/warnings.ts";
 import type { Service } from "../call/call.ts";
 import type { Input } from "../call/request.ts";
 import type { ApiResult } from "../call/response.ts";
-import { retentionMs } from "../call/retry-window.ts";
 import type { Route } from "../call/routes.ts";
 import {
   DEFINITION_TTL_MS,
@@ -27,6 +26,7 @@ import { startStopwatch } from "../platform/stopwatch.ts";
 import type { Problem } from "../problem.ts";
 import { type Dispatch, dispatcher } from "./invoke.ts";
 import { roundDurations } from "./options.ts";
+import { resend } from "./resend.ts";
 
 interface DefinitionStatus {
   /** False until the definition has been stored, or found in the store. */
@@ -138,26 +138,8 @@ export function ensureDefinition(
       route,
       isCarried ? { ...input, definition: { body: json, revision, isStored, onOutdated } } : input,
     );
-  /**
-   * Stores the definition for a call that found no matching one, and resends that call. An attempt of the first call may
-   * still arrive, so the second inherits its idempotency key and its age.
-   */
-  const resend = async (
-    route: Route,
-    input: Input,
-    firstError: Problem,
-    ageMs: () => number,
-  ): Promise<ApiResult> => {
-    const { idempotencyKey = input.idempotencyKey, outcome } = firstError;
-    const { doubtAgeMs = outcome === "unknown" ? ageMs : undefined } = input;
-    const result =
-      (await store(input)) ?? (await send(route, { ...input, idempotencyKey, doubtAgeMs }, true));
-    if (!doubtAgeMs || result.error?.outcome !== "not_applied") return result;
-    // The error may be that of the PUT, which has no key for the caller's own retry.
-    const offersKey =
-      idempotencyKey !== undefined && doubtAgeMs() < retentionMs({ route, idempotencyKey });
-    return { error: { ...result.error, outcome: "unknown", ...(offersKey && { idempotencyKey }) } };
-  };
+  const storeAndSend: Dispatch = async (route, input) =>
+    (await store(input)) ?? (await send(route, input, true));
   return async (route, input) => {
     const { isStored = false, dueAtMs = 0 } = statuses.get(id) ?? {};
     const isDue = service.clock() >= dueAtMs;
@@ -166,7 +148,9 @@ export function ensureDefinition(
       const failure = await (isStored ? refreshing : store(input));
       const ageMs = startStopwatch(service.clock);
       const result = failure ?? (await send(route, input, true));
-      return isMissing(result) ? resend(route, input, result.error, ageMs) : result;
+      return isMissing(result)
+        ? resend({ route, input, error: result.error, ageMs }, storeAndSend)
+        : result;
     }
     // Set the status first, so that concurrent calls do not verify it too.
     if (isDue) setStatus(isStored, REFRESH_TIMEOUT_MS);
@@ -176,7 +160,8 @@ export function ensureDefinition(
     };
     const ageMs = startStopwatch(service.clock);
     const result = await send(route, input, isStored, isDue ? onOutdated : undefined);
-    if (isMissing(result)) return resend(route, input, result.error, ageMs);
+    if (isMissing(result))
+      return resend({ route, input, error: result.error, ageMs }, storeAndSend);
     if (isOutdated) await refresh(input);
     else if (isDue && !result.error && !isOutage?.(result)) setStatus(true, DEFINITION_TTL_MS);
     return result;

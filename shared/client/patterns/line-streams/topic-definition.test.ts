@@ -18,7 +18,12 @@ it("an empty definition creates its group on an older service, which rejects `if
     exists = true;
     return { data: {} };
   };
-  const dispatch = groupDispatcher({} as Service, olderService, { topic: "t", group: "g" }, {});
+  const dispatch = groupDispatcher(
+    { clock: () => 0 } as Service,
+    olderService,
+    { topic: "t", group: "g" },
+    {},
+  );
   const result = await dispatch("GET /line-streams/topics/{topic}/groups/{group}", {});
   expect([result, puts]).toEqual([{ data: "group" }, [{ ifAbsent: "true" }, undefined]]);
 });

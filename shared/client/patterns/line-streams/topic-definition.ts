@@ -8,7 +8,9 @@ import { warnOnce } from "../../../kernel/warnings.ts";
 import type { Service } from "../../call/call.ts";
 import { type Definition, ensureDefinition } from "../../methods/ensure-definition.ts";
 import { type Dispatch, dispatcher } from "../../methods/invoke.ts";
+import { resend } from "../../methods/resend.ts";
 import { mayBeUnsupported } from "../../older-services.ts";
+import { startStopwatch } from "../../platform/stopwatch.ts";
 
 export interface TopicDefinition extends Definition {
   /**
@@ -68,9 +70,7 @@ export function groupDispatcher(
     return ensureDefinition(service, { route: putRoute, path, definition }, dispatch);
   }
   // An empty definition only creates a missing group. It stores no revision, so that any real definition replaces it.
-  return async (route, input) => {
-    const result = await dispatch(route, input);
-    if (result.error?.code !== "no_such_group") return result;
+  const createAndSend: Dispatch = async (route, input) => {
     const { deadlineMs, signal } = input;
     const put = { path, body: {}, deadlineMs, signal };
     // Another caller may have created it by now.
@@ -79,6 +79,12 @@ export function groupDispatcher(
       ? await dispatch(putRoute, put)
       : created;
     return error ? { error: { ...error, outcome: "not_applied" } } : await dispatch(route, input);
+  };
+  return async (route, input) => {
+    const ageMs = startStopwatch(service.clock);
+    const result = await dispatch(route, input);
+    if (result.error?.code !== "no_such_group") return result;
+    return await resend({ route, input, error: result.error, ageMs }, createAndSend);
   };
 }
 
