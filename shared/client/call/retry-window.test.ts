@@ -269,38 +269,41 @@ describe("a device that sleeps in mid-call", () => {
     expect([error, attempts.length]).toEqual([FORGOTTEN, 2]);
   });
 
-  it.for([
-    [1_000, ["unknown", "written"], 3],
-    [MINUTE_MS, ["unknown", "unknown"], 2],
-  ] as const)(
-    "for %i ms before a shared update is resent ends with %j",
-    async ([ms, outcomes, writes]) => {
+  describe("before a shared update is resent", () => {
+    /** Two updates share a write, whose sender fails. Returns the other's result, and the number of writes. */
+    async function updateTwice(sleepMs: number, resends: readonly Step[]) {
       const lostWriter = fail(503, { code: "own_limit", outcome: "unknown" });
-      const { service, attempts } = scripted([lostWriter, conflict]);
+      const { service, attempts } = scripted([lostWriter, ...resends]);
       const existing = () => Response.json(1, { headers: { ETag: '"7"' } });
-      const fetch: typeof service.fetch = async (url, init) => {
-        if (init.method === "GET") return existing();
-        if (attempts.length === 1) sleep(ms);
-        return await service.fetch(url, init);
+      const fetch: typeof service.fetch = async (url, init) =>
+        init.method === "GET" ? existing() : await service.fetch(url, init);
+      // The sleep falls between the two calls, so that neither notices it.
+      const trace: Service["trace"] = (_, startCall) => {
+        if (attempts.length === 1) sleep(sleepMs);
+        return startCall();
       };
       const keys = createValues(
-        { ...service, fetch, isFinal: ({ code }) => code === "own_limit" },
+        { ...service, fetch, trace, isFinal: ({ code }) => code === "own_limit" },
         KEY_PATH,
       );
-      const results = Promise.all(
-        [1, 2].map((value) =>
-          keys
-            .update("k", () => value)
-            .then(
-              () => "written",
-              (error) => error.outcome,
-            ),
-        ),
-      );
+      const results = Promise.allSettled([1, 2].map((value) => keys.update("k", () => value)));
       await vi.runAllTimersAsync();
-      expect([(await results).sort(), attempts.length]).toEqual([outcomes, writes]);
-    },
-  );
+      const others = (await results)
+        .map((result) => (result.status === "rejected" ? result.reason.problem : "written"))
+        .filter(({ code }) => code !== "own_limit");
+      return [others, attempts.length];
+    }
+
+    it("trusts a conflict only after a short sleep", async () => {
+      expect(await updateTwice(1_000, [conflict])).toEqual([["written"], 3]);
+      expect(await updateTwice(MINUTE_MS, [conflict])).toEqual([[FORGOTTEN], 2]);
+    });
+
+    it("offers no key that the store may have forgotten", async () => {
+      const [others] = await updateTwice(MINUTE_MS, Array(6).fill(dropAfter(10)));
+      expect(others).toEqual([FORGOTTEN]);
+    });
+  });
 
   it("does not resend the write of an earlier call", async () => {
     const attemptsInDoubt: AttemptsInDoubt = new Set();

@@ -168,8 +168,9 @@ export class Round {
     const { status, code, outcome, neverApplied } = asRecord(error);
     const isForgotten = (this.writeAgeMs?.() ?? 0) >= UPDATE_RESEND_MS_MAX + DEADLINE_MS_MAX;
     if (outcome === "applied") this.#end((_, result) => ("error" in result ? result : { error }));
+    else if (this.#write?.isResent && isForgotten) this.giveUp();
     else if (outcome === "unknown") this.#end(() => ({ error }));
-    else if (this.#write?.isResent && (!neverApplied || isForgotten)) this.giveUp();
+    else if (this.#write?.isResent && !neverApplied) this.giveUp();
     else if (status === 412 || code === "contended") {
       this.#end(({ attempts }) => (attempts < UPDATE_ATTEMPTS_MAX ? null : { error }));
       return true;
