@@ -288,9 +288,11 @@ describe("a device that sleeps in mid-call", () => {
       );
       const results = Promise.allSettled([1, 2].map((value) => keys.update("k", () => value)));
       await vi.runAllTimersAsync();
-      const others = (await results)
-        .map((result) => (result.status === "rejected" ? result.reason.problem : "written"))
-        .filter(({ code }) => code !== "own_limit");
+      const ends = (await results).map((result) =>
+        result.status === "rejected" ? result.reason.problem : "written",
+      );
+      expect(ends.find(({ code }) => code === "own_limit")).toMatchObject({ outcome: "unknown" });
+      const others = ends.filter(({ code }) => code !== "own_limit");
       return [others, attempts.length];
     }
 
