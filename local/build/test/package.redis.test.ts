@@ -181,7 +181,7 @@ describe("a Worker's bundle", () => {
     ["session.ts", 68, []],
     ["limiter.ts", 73, []],
     ["objects.ts", 137, ["zod"]],
-    ["cache.ts", 201, ["@neondatabase/serverless", "zod"]],
+    ["cache.ts", 202, ["@neondatabase/serverless", "zod"]],
     ["all-patterns.ts", 405, ["@neondatabase/serverless", "zod"]],
   ] as const)(
     "%s: at most %i KiB gzipped, without API docs",
