@@ -3,6 +3,7 @@
  * The retry rules of each operation. `../api.test.ts` compares the table with the endpoints.
  */
 import { asRecord } from "../../kernel/as-record.ts";
+import { CALLER_RESULT_TTL_MS, MINUTE_MS } from "../../kernel/idempotency.ts";
 import type { Route } from "./routes.ts";
 
 interface RetryRules {
@@ -19,8 +20,8 @@ interface RetryRules {
   readonly forgetsWhenBusy?: true;
   /** An idempotency key that the caller chose is retained for a day, however busy the store is. */
   readonly retainsOwnKeys?: true;
-  /** The store may forget the write within minutes, whatever its idempotency key, and would then apply it again. */
-  readonly forgetsSoon?: true;
+  /** The store may forget the write after this time, whatever its idempotency key, and would then apply it again. */
+  readonly forgetsAfterMs?: number;
   /** Retried even in a known outage, because giving up would lose a lock or redeliver a message. */
   readonly waitsOutOutages?: true;
   /** The cache is only an optimization, so its failures are not retried. */
@@ -31,13 +32,17 @@ interface RetryRules {
 
 const READ: RetryRules = { kind: "read" };
 const IDEMPOTENT_WRITE: RetryRules = { kind: "idempotent" };
+const IDEMPOTENT_FOR_A_DAY: RetryRules = {
+  kind: "idempotent",
+  forgetsAfterMs: CALLER_RESULT_TTL_MS,
+};
 const LEASE_WRITE: RetryRules = { kind: "idempotent", waitsOutOutages: true };
 const KEYED_WRITE: RetryRules = { kind: "keyed" };
 const KEY_VALUE_WRITE: RetryRules = { kind: "keyed", forgetsWhenBusy: true };
 
 /** A route that is not listed follows its HTTP method: GET is a read, and PUT is idempotent. */
 const RULES: Readonly<Record<string, RetryRules>> = {
-  "DELETE /bloom-sstable/stores/{store}": { ...IDEMPOTENT_WRITE, forgetsSoon: true },
+  "DELETE /bloom-sstable/stores/{store}": { ...IDEMPOTENT_WRITE, forgetsAfterMs: MINUTE_MS },
   "POST /bloom-sstable/stores/{store}/batch": { ...KEY_VALUE_WRITE, retainsOwnKeys: true },
   "DELETE /bloom-sstable/stores/{store}/keys/{key}": KEY_VALUE_WRITE,
   "PUT /bloom-sstable/stores/{store}/keys/{key}": KEY_VALUE_WRITE,
@@ -62,10 +67,10 @@ const RULES: Readonly<Record<string, RetryRules>> = {
   "POST /distributed-lock/{space}/locks/{name}/release": LEASE_WRITE,
   "POST /leaderboard/boards/{board}/members/ranks": READ,
   "POST /leaderboard/boards/{board}/rank-among": READ,
-  "POST /leaderboard/boards/{board}/restore": IDEMPOTENT_WRITE,
+  "POST /leaderboard/boards/{board}/restore": IDEMPOTENT_FOR_A_DAY,
   "POST /leaderboard/boards/{board}/scores": KEYED_WRITE,
   "POST /leaderboard/boards/{board}/scores/batch": KEYED_WRITE,
-  "POST /line-streams/topics/{topic}/cancel": IDEMPOTENT_WRITE,
+  "POST /line-streams/topics/{topic}/cancel": IDEMPOTENT_FOR_A_DAY,
   "POST /line-streams/topics/{topic}/deliver-now": IDEMPOTENT_WRITE,
   "POST /line-streams/topics/{topic}/groups/{group}/ack": LEASE_WRITE,
   "POST /line-streams/topics/{topic}/groups/{group}/extend": LEASE_WRITE,
@@ -83,7 +88,7 @@ const RULES: Readonly<Record<string, RetryRules>> = {
   "POST /rate-limiting/policies/{policy}/settle": KEYED_WRITE,
   "POST /rate-limiting/policies/{policy}/usage": READ,
   "POST /session-store/session/cart/{sku}/add": KEYED_WRITE,
-  "POST /session-store/sessions": { ...KEYED_WRITE, forgetsSoon: true },
+  "POST /session-store/sessions": { ...KEYED_WRITE, forgetsAfterMs: MINUTE_MS },
   "DELETE /sharding-replica/keys/{key}": KEY_VALUE_WRITE,
   "PUT /sharding-replica/keys/{key}": KEY_VALUE_WRITE,
   "POST /sharding-replica/mget": READ,

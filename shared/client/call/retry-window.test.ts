@@ -252,6 +252,8 @@ describe("a device that sleeps in mid-call", () => {
     [BATCH, OWN_KEY, DAY_MS],
     [SCORE, {}, MINUTE_MS],
     [SCORE, OWN_KEY, DAY_MS],
+    ["POST /leaderboard/boards/{board}/restore", { body: { mode: "add", requestId: "r" } }, DAY_MS],
+    ["POST /line-streams/topics/{topic}/cancel", { path: { topic: "t" }, body: OWN_KEY }, DAY_MS],
     ["POST /session-store/sessions", OWN_KEY, MINUTE_MS],
     ["DELETE /bloom-sstable/stores/{store}", {}, MINUTE_MS],
   ])("retries %s with %j only if the retry ends within %i ms", async ([route, input, limitMs]) => {

@@ -44,8 +44,8 @@ export function retentionMs({
   route,
   idempotencyKey,
 }: Pick<ApiRequest, "route" | "idempotencyKey">): number {
-  const { forgetsSoon, forgetsWhenBusy, retainsOwnKeys = !forgetsWhenBusy } = retryRules(route);
-  if (forgetsSoon) return MINUTE_MS;
+  const { forgetsAfterMs, forgetsWhenBusy, retainsOwnKeys = !forgetsWhenBusy } = retryRules(route);
+  if (forgetsAfterMs !== undefined) return forgetsAfterMs;
   if (idempotencyKey === undefined) return Number.POSITIVE_INFINITY;
   const isOwnKey = !`${idempotencyKey}`.startsWith(MINUTE_KEY_PREFIX);
   return isOwnKey && retainsOwnKeys ? CALLER_RESULT_TTL_MS : MINUTE_MS;
