@@ -35,10 +35,11 @@ function connectThrough(
     });
     return atMs >= fromMs && atMs < untilMs ? await fail() : respond(200);
   });
-  const write = async () => {
+  const write = async (idempotencyKey?: string) => {
     const pending = clientOf().request("POST /bloom-sstable/stores/{store}/batch", {
       path: { store: "notes" },
       body: { operations: [{ delete: { key: "a" } }] },
+      idempotencyKey,
     });
     await vi.advanceTimersByTimeAsync(60_000);
     return (await pending).error?.code ?? "ok";
@@ -61,6 +62,37 @@ it("gives up within the lifetime of the idempotency key", async () => {
   const { write, attempts } = connectThrough(drop);
   expect(await write()).toBe("no_answer");
   expect(attempts.at(-1)?.atMs).toBeLessThan(50_000);
+});
+
+it.for([
+  { hours: 11, first: "dropped", expected: ["ok", 2 * ATTEMPTS_MAX + 1] },
+  { hours: 13, first: "dropped", expected: ["no_answer", 2 * ATTEMPTS_MAX] },
+  { hours: 13, first: "rejected", expected: ["ok", 2 * ATTEMPTS_MAX + 1] },
+])(
+  "resends a batch after two sleeps, unless the store may have applied and forgotten it: %j",
+  async ({ hours, first, expected }) => {
+    const sleep = () => vi.setSystemTime(Date.now() + hours * 3_600_000);
+    const fail = async () => {
+      if (attempts.length > 2 * ATTEMPTS_MAX) return respond(200);
+      // Each sleep falls between two calls, so that neither notices it.
+      if (attempts.length % ATTEMPTS_MAX === 0) setTimeout(sleep, 100);
+      if (first === "dropped" && attempts.length === 1) return await drop();
+      return respond(503, { code: "unavailable", retryable: true, outcome: "not_applied" });
+    };
+    const { write, attempts } = connectThrough(fail);
+    expect([await write("mine"), attempts.length]).toEqual(expected);
+  },
+);
+
+it("does not count a sleep before the first attempt that may have been applied", async () => {
+  const fail = async () => {
+    if (attempts.length > 2 * ATTEMPTS_MAX) return respond(200);
+    if (attempts.length > ATTEMPTS_MAX) return await drop();
+    if (attempts.length === 1) vi.setSystemTime(Date.now() + 120_000);
+    return respond(503, { code: "unavailable", retryable: true, outcome: "not_applied" });
+  };
+  const { write, attempts } = connectThrough(fail);
+  expect(await write()).toBe("ok");
 });
 
 it("adds attempts only once the target has responded", async () => {

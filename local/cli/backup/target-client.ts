@@ -15,6 +15,7 @@ import { DEADLINE_MS_MAX } from "../../../shared/client/limits.ts";
 import { requester } from "../../../shared/client/methods/invoke.ts";
 import { type Fetch, pause } from "../../../shared/client/platform/abortable.ts";
 import { clock, random } from "../../../shared/client/platform/platform.ts";
+import { startStopwatch } from "../../../shared/client/platform/stopwatch.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { targetFetch } from "../../command-support/target-fetch.ts";
 import { probeUrl, type SendProbe } from "../target/find-target.ts";
@@ -55,9 +56,13 @@ export function connect(
     requester(async (route, input) => {
       const endsAtMs = clock() + DEADLINE_MS_MAX;
       const attemptsInDoubt: AttemptsInDoubt = new Set();
+      const ageMs = startStopwatch(clock);
+      let { doubtAgeMs } = input;
       let result = await call(service, route, { ...input, attemptsInDoubt });
       while (hasResponded && result.error?.retryable && isSafeToRetry(route, input.body)) {
         const { idempotencyKey, outcome, retryAfterMs = 0 } = result.error;
+        // The deadline's clock may stop while the machine sleeps, but the store still forgets the write.
+        if (outcome === "unknown") doubtAgeMs ??= ageMs;
         const pauseMs = Math.max(PAUSE_MS, retryAfterMs);
         if (outcome === "applied" || clock() + pauseMs >= endsAtMs) break;
         log(RETRY_NOTICE);
@@ -69,6 +74,7 @@ export function connect(
           idempotencyKey,
           deadlineMs,
           attemptsInDoubt,
+          doubtAgeMs,
         });
       }
       return result;

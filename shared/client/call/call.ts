@@ -119,7 +119,7 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
   const sharedPause = service.retryTogether?.();
   const inDoubt = needsRetryWindow(request) ? (input.attemptsInDoubt ?? new Set()) : null;
   const [inherited] = inDoubt ?? [];
-  let doubtAgeMs = input.doubtAgeMs ?? inherited?.ageMs;
+  let doubtAgeMs = inherited?.ageMs ?? input.doubtAgeMs;
   const isForgottenIn = (ms: number) =>
     doubtAgeMs !== undefined && doubtAgeMs() + ms >= retentionMs(request);
   const sender = {

@@ -38,7 +38,7 @@ export interface Input {
   readonly failsOnContention?: true;
   /** Shared by calls that resend one write with the same idempotency key. Each call adds its own attempts. */
   readonly attemptsInDoubt?: AttemptsInDoubt | undefined;
-  /** The age of an earlier call of this write whose outcome is unknown. */
+  /** The age of an earlier call of this write whose outcome is unknown. The exact age in `attemptsInDoubt` takes precedence. */
   readonly doubtAgeMs?: (() => number) | undefined;
   /** Passed only to an endpoint that runs in this process. */
   readonly definition?: CarriedDefinition;
