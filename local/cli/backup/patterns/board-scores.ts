@@ -10,6 +10,7 @@
  * was created or reset within that time. On an older board, each member keeps the better of the two scores.
  */
 
+import type { Input } from "../../../../shared/client/call/request.ts";
 import {
   type AdapterOptions,
   EntryRejectedError,
@@ -47,6 +48,11 @@ interface RankingImport {
   /** The number of entries sent so far. */
   sent: number;
   readonly isSum: boolean;
+  /**
+   * The longest time since an earlier import may have added the next batch. Unset if none has. With it, the client stops
+   * after a long sleep, instead of sending a batch whose key may have expired.
+   */
+  doubtAgeMs?: Input["doubtAgeMs"];
 }
 
 /**
@@ -66,13 +72,15 @@ export function createScoreWriter(client: TargetClient, adapterOptions: AdapterO
     rankings.set(`${board} ${name}`, ranking);
     for (let at = 0; at < lines.length; at += BATCH_SIZE) {
       const batch = lines.slice(at, at + BATCH_SIZE);
-      const { mode, sent, isSum } = ranking;
+      const { mode, sent, isSum, doubtAgeMs } = ranking;
       const requestId = `${name}-${sent}`;
       let { error, isReplay } = await sendBatch(
         client,
         batch,
-        mode === "set" ? {} : { mode, ...(mode === "add" && { requestId }) },
+        mode === "set" ? {} : { mode, ...(mode === "add" && { requestId, doubtAgeMs }) },
       );
+      // Batches are added in order, so if this one is new, so are the rest.
+      if (!isReplay) ranking.doubtAgeMs = undefined;
       if (error?.code === "idempotency_mismatch") {
         adapterOptions.log?.(
           `The board ${board} has already received a different import. For each member, the better score is kept.`,
@@ -134,13 +142,18 @@ async function startRankingImport(
     log?.(
       `The board ${board} was reset after the backup. The backup's scores are added to it, once.`,
     );
-  return { ...ranking, mode: "add" };
+  return { ...ranking, mode: "add", doubtAgeMs: () => Date.now() - emptiedAt };
+}
+
+interface BatchOptions extends Pick<Input, "doubtAgeMs"> {
+  readonly mode?: RankingImport["mode"];
+  readonly requestId?: string;
 }
 
 async function sendBatch(
   client: TargetClient,
   batch: readonly Line<Score>[],
-  how: { readonly mode?: RankingImport["mode"]; readonly requestId?: string },
+  { doubtAgeMs, ...how }: BatchOptions,
 ): Promise<ServiceResult & { readonly isReplay: boolean }> {
   const { board = "", window, endsAt } = batch[0]?.entry ?? {};
   const period = window && endsAt ? { window, endsAt: Date.parse(endsAt) } : {};
@@ -149,10 +162,11 @@ async function sendBatch(
     score,
     ...(metadata === undefined ? {} : { metadata }),
   }));
-  const { error, response } = await client.request("POST /leaderboard/boards/{board}/restore", {
-    path: { board },
-    body: { scores, ...period, ...how },
-  });
+  const input = { path: { board }, body: { scores, ...period, ...how }, doubtAgeMs };
+  const { error, response } = await client.request(
+    "POST /leaderboard/boards/{board}/restore",
+    input,
+  );
   return { error, isReplay: response?.headers.get("Idempotency-Replayed") === "true" };
 }
 

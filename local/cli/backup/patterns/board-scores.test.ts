@@ -1,0 +1,51 @@
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { connect } from "../target-client.ts";
+import { createScoreWriter } from "./board-scores.ts";
+
+const HOUR_MS = 3_600_000;
+
+beforeEach(() => void vi.useFakeTimers({ now: 22 * HOUR_MS }));
+afterEach(() => void vi.useRealTimers());
+
+/**
+ * Restores three batches into a board that was recreated 22 hours ago, and sleeps for three hours during one request. An
+ * earlier import has added the first `addedEarlier` batches. Returns the result, and how many `add` requests were sent.
+ */
+async function restore({ addedEarlier = 0, sleepsIn = 0, isDropped = false }) {
+  let adds = 0;
+  const signal = new AbortController().signal;
+  const connection = { url: "http://127.0.0.1", key: "key", hasResponded: true, log() {}, signal };
+  const client = connect(connection, async (_, { method, body }) => {
+    if (method === "GET") return Response.json({ mode: "increment", revision: "1", createdAt: 1 });
+    if (JSON.parse(`${body}`).mode !== "add") return Response.json({});
+    adds += 1;
+    if (adds === sleepsIn) vi.setSystemTime(Date.now() + 3 * HOUR_MS);
+    if (adds === sleepsIn && isDropped) throw new Error("connection reset");
+    return Response.json({}, { headers: { "Idempotency-Replayed": `${adds <= addedEarlier}` } });
+  })();
+  const lines = Array.from({ length: 300 }, (_, at) => ({
+    number: at + 1,
+    entry: { board: "arena", member: `m${at}`, score: 1 },
+  }));
+  const writeScores = createScoreWriter(client, { prefix: "", isBackup: true });
+  const result = writeScores(lines, { createdAt: 0 }).then(
+    () => "restored",
+    ({ message }) => message,
+  );
+  await vi.runAllTimersAsync();
+  return [await result, adds];
+}
+
+const STOPPED = expect.stringContaining("suspended for too long");
+
+it.for([
+  { addedEarlier: 3, sleepsIn: 1, isDropped: true, expected: [STOPPED, 1] },
+  { addedEarlier: 3, sleepsIn: 2, isDropped: false, expected: [STOPPED, 2] },
+  { addedEarlier: 1, sleepsIn: 2, isDropped: false, expected: ["restored", 3] },
+  { addedEarlier: 0, sleepsIn: 2, isDropped: true, expected: ["restored", 4] },
+])(
+  "stops after a sleep only if an earlier import may have added the batch: $addedEarlier added, sleeps in request $sleepsIn",
+  async (scenario) => {
+    expect(await restore(scenario)).toEqual(scenario.expected);
+  },
+);
