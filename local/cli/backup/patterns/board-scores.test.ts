@@ -8,10 +8,10 @@ beforeEach(() => void vi.useFakeTimers({ now: 22 * HOUR_MS }));
 afterEach(() => void vi.useRealTimers());
 
 /**
- * Restores three batches into a board that was recreated 22 hours ago, and sleeps for three hours during one request. An
+ * Restores three batches into a board that was recreated 22 hours ago, and sleeps during one request. An
  * earlier import has added the first `addedEarlier` batches. Returns the result, and how many `add` requests were sent.
  */
-async function restore({ addedEarlier = 0, sleepsIn = 0, isDropped = false }) {
+async function restore({ addedEarlier = 0, sleepsIn = 0, isDropped = false, hours = 3 }) {
   let adds = 0;
   const signal = new AbortController().signal;
   const connection = { url: "http://127.0.0.1", key: "key", hasResponded: true, log() {}, signal };
@@ -19,7 +19,7 @@ async function restore({ addedEarlier = 0, sleepsIn = 0, isDropped = false }) {
     if (method === "GET") return Response.json({ mode: "increment", revision: "1", createdAt: 1 });
     if (JSON.parse(`${body}`).mode !== "add") return Response.json({});
     adds += 1;
-    if (adds === sleepsIn) vi.setSystemTime(Date.now() + 3 * HOUR_MS);
+    if (adds === sleepsIn) vi.setSystemTime(Date.now() + hours * HOUR_MS);
     if (adds === sleepsIn && isDropped) throw new Error("connection reset");
     return Response.json({}, { headers: { "Idempotency-Replayed": `${adds <= addedEarlier}` } });
   })();
@@ -43,8 +43,9 @@ it.for([
   { addedEarlier: 3, sleepsIn: 2, isDropped: false, expected: [STOPPED, 2] },
   { addedEarlier: 1, sleepsIn: 2, isDropped: false, expected: ["restored", 3] },
   { addedEarlier: 0, sleepsIn: 2, isDropped: true, expected: ["restored", 4] },
+  { addedEarlier: 0, sleepsIn: 2, hours: 25, expected: [STOPPED, 2] },
 ])(
-  "stops after a sleep only if an earlier import may have added the batch: $addedEarlier added, sleeps in request $sleepsIn",
+  "stops after a sleep only if another import's keys may have expired (case %#)",
   async (scenario) => {
     expect(await restore(scenario)).toEqual(scenario.expected);
   },

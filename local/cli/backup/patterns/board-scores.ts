@@ -49,8 +49,8 @@ interface RankingImport {
   sent: number;
   readonly isSum: boolean;
   /**
-   * The longest time since an earlier import may have added the next batch. Unset if none has. With it, the client stops
-   * after a long sleep, instead of sending a batch whose key may have expired.
+   * An upper bound on the time since another import added the next batch, if one has. With it, the client stops after a
+   * long sleep, instead of sending a batch whose key may have expired.
    */
   doubtAgeMs?: Input["doubtAgeMs"];
 }
@@ -74,13 +74,14 @@ export function createScoreWriter(client: TargetClient, adapterOptions: AdapterO
       const batch = lines.slice(at, at + BATCH_SIZE);
       const { mode, sent, isSum, doubtAgeMs } = ranking;
       const requestId = `${name}-${sent}`;
+      const sentAtMs = Date.now();
       let { error, isReplay } = await sendBatch(
         client,
         batch,
         mode === "set" ? {} : { mode, ...(mode === "add" && { requestId, doubtAgeMs }) },
       );
-      // Batches are added in order, so if this one is new, so are the rest.
-      if (!isReplay) ranking.doubtAgeMs = undefined;
+      // Batches are added in order, so if this one is new, nobody had added the rest when it was sent.
+      if (!isReplay) ranking.doubtAgeMs = () => Date.now() - sentAtMs;
       if (error?.code === "idempotency_mismatch") {
         adapterOptions.log?.(
           `The board ${board} has already received a different import. For each member, the better score is kept.`,
