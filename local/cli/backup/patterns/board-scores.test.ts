@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { ATTEMPTS_MAX } from "../../../../shared/client/limits.ts";
 import { connect } from "../target-client.ts";
 import { createScoreWriter } from "./board-scores.ts";
 
@@ -8,10 +9,17 @@ beforeEach(() => void vi.useFakeTimers({ now: 22 * HOUR_MS }));
 afterEach(() => void vi.useRealTimers());
 
 /**
- * Restores three batches into a board that was recreated 22 hours ago, and sleeps during one request. An
- * earlier import has added the first `addedEarlier` batches. Returns the result, and how many `add` requests were sent.
+ * Restores three batches into a board that was recreated 22 hours ago, and sleeps during one request. An earlier import
+ * has added the first `addedEarlier` batches, and the first `outage` requests are dropped. Returns the result, and how
+ * many `add` requests were sent.
  */
-async function restore({ addedEarlier = 0, sleepsIn = 0, isDropped = false, hours = 3 }) {
+async function restore({
+  addedEarlier = 0,
+  sleepsIn = 0,
+  isDropped = false,
+  hours = 3,
+  outage = 0,
+}) {
   let adds = 0;
   const signal = new AbortController().signal;
   const connection = { url: "http://127.0.0.1", key: "key", hasResponded: true, log() {}, signal };
@@ -20,7 +28,7 @@ async function restore({ addedEarlier = 0, sleepsIn = 0, isDropped = false, hour
     if (JSON.parse(`${body}`).mode !== "add") return Response.json({});
     adds += 1;
     if (adds === sleepsIn) vi.setSystemTime(Date.now() + hours * HOUR_MS);
-    if (adds === sleepsIn && isDropped) throw new Error("connection reset");
+    if (adds <= outage || (adds === sleepsIn && isDropped)) throw new Error("connection reset");
     return Response.json({}, { headers: { "Idempotency-Replayed": `${adds <= addedEarlier}` } });
   })();
   const lines = Array.from({ length: 300 }, (_, at) => ({
@@ -50,3 +58,8 @@ it.for([
     expect(await restore(scenario)).toEqual(scenario.expected);
   },
 );
+
+it("still counts from the board's creation after the library has used up its attempts", async () => {
+  const requests = ATTEMPTS_MAX + 1;
+  expect(await restore({ outage: requests, sleepsIn: requests })).toEqual([STOPPED, requests]);
+});
