@@ -19,6 +19,8 @@ const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly stri
   "session-store": ["patterns/session-store/methods.ts"],
   "line-streams": [
     "patterns/line-streams/methods.ts",
+    "patterns/line-streams/outgoing-message.ts",
+    "patterns/line-streams/group.ts",
     "patterns/line-streams/manage-topic.ts",
     "patterns/line-streams/topic-definition.ts",
     "patterns/line-streams/consume.ts",
@@ -108,6 +110,7 @@ const COMMON_FILES = [
   "call/call-types.ts",
   "methods/options.ts",
   "methods/pages.ts",
+  "methods/list-names.ts",
   "methods/ensure-definition.ts",
   "methods/stored-name.ts",
   "problem.ts",
