@@ -23,3 +23,11 @@ describe("timeouts that raise no alert by themselves", () => {
     },
   );
 });
+
+it("does not blame requests for a store's stuck messages", ({ expect }) => {
+  const failing = [{ pattern: "bloom-sstable", cause: "outbox_stalled", forMs: 0, isAlarm: true }];
+  const findings = { failing, stopped: [], isEmptied: false, withDeadLetters: [] };
+  expect(evaluateAlerts(config, findings, [])).toMatchObject([
+    { cause: "outbox_stalled", detail: expect.stringMatching(/^Messages of a store's batches/) },
+  ]);
+});

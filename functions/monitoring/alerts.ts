@@ -53,7 +53,10 @@ export function evaluateAlerts(
       .filter((failure) => failure.isAlarm || isConfirmed(failure))
       .map(({ pattern, cause }) => ({
         cause,
-        detail: `Requests to ${pattern} are failing. See the Worker's log for the errors.`,
+        detail:
+          cause === "outbox_stalled"
+            ? "Messages of a store's batches have waited five minutes for their topic. They are not lost. The Worker's log names the store, and the store's stats say why."
+            : `Requests to ${pattern} are failing. See the Worker's log for the errors.`,
         labels: { pattern },
       })),
     ...stopped.map(({ of, group }) => ({

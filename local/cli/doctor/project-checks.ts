@@ -39,6 +39,7 @@ import {
 import { findUnparsed, type SourceFile } from "../project/sources.ts";
 import { EXAMPLES_VARIABLE } from "../project/store-variables.ts";
 import type { Finding } from "./checks.ts";
+import { checkStoreSender } from "./store-sender.ts";
 
 const GENERATED_SECRETS: Readonly<Record<string, string>> = {
   API_KEYS: "API_KEYS --scopes read,write,admin,operator",
@@ -50,6 +51,7 @@ const SEARCHES = [
   "mount routing",
   "health routing",
   "exported classes",
+  "store messages",
   "syntax",
   "sign-in example",
   "example routes",
@@ -94,6 +96,7 @@ export async function checkProject(
   const gaps: (readonly [subject: string, gap: ConfigIssue | null])[] = [
     ...Object.entries(CONFIG_CHECKS).map(([name, check]) => [name, check(project, needs)] as const),
     ["exported classes", checkExports(project, usage)],
+    ["store messages", checkStoreSender(project, usage, sources)],
     // The owner's mount backs up the data of a Worker that only binds the classes.
     ...(onlyBindsClasses(project) && !usage.hasMount
       ? []

@@ -16,6 +16,7 @@ import { Facts, Fold, formatCount, Table } from "../../view/data/layout-parts.ts
 import { useScope } from "../../view/data/viewed-target.ts";
 import { formatSize } from "../../view/format.ts";
 import { unwrap } from "../../view/unwrap.ts";
+import { Outbox } from "./outbox.tsx";
 
 const STORE = "/bloom-sstable/stores/{store}";
 
@@ -41,6 +42,7 @@ export function Data({ kv }: DataProps) {
     >
       {(store) => (
         <>
+          <Outbox kv={kv} store={store} />
           <Keys
             kv={kv}
             of={STORE}

@@ -1,0 +1,32 @@
+/** @module Checks that a Worker whose store batches send messages can forward them. */
+import { pagePath } from "../../command-support/install-location.ts";
+import type { Usage } from "../project/app-needs.ts";
+import type { ConfigIssue } from "../project/config-checks.ts";
+import { isBoundElsewhere, type Project } from "../project/project.ts";
+
+const BATCH = /\.batch\s*[(<]/;
+const SEND_OPTION = /[{,]\s*send\s*[:,}]/;
+const CONSUMERS = /["']edge-kv-patterns\/(?:consumers|worker)["']/;
+
+/** It only warns, because the option may belong to another library, and a dependency may call `consumers()`. */
+export function checkStoreSender(
+  project: Project,
+  { exportedObjects }: Usage,
+  sources: readonly string[],
+): ConfigIssue | null {
+  const ownsStores =
+    exportedObjects.includes("SstableStore") && !isBoundElsewhere(project, "SstableStore");
+  const sends = sources.some((text) => BATCH.test(text) && SEND_OPTION.test(text));
+  if (!ownsStores || !sends || sources.some((text) => CONSUMERS.test(text))) return null;
+  return {
+    isError: false,
+    problem:
+      "A store's batch seems to send messages. That throws not_configured, because the Worker that owns SstableStore needs Redis and consumers().",
+    fix: [
+      "add this to the Worker's entry, in place of any other export of StreamMonitor, then run doctor again:",
+      'import { consumers } from "edge-kv-patterns/consumers";',
+      "export const StreamMonitor = consumers({});",
+      `To handle the messages in this Worker, see ${pagePath("docs/guides/queues.md")}`,
+    ].join("\n"),
+  };
+}
