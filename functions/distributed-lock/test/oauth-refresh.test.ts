@@ -61,8 +61,7 @@ const send = async (action: "token" | "expire" | "waiters") =>
 beforeAll(async () => {
   const page = readFileSync(new URL("../../../docs/guides/locks.md", import.meta.url), "utf8");
   const example = parseExamples(page).find(({ code }) => code.includes("grant_type"))?.code ?? "";
-  const source = example.replace("edge-kv-patterns", "../../library/index.ts");
-  const { code } = await transform(source + APP, { loader: "ts" });
+  const { code } = await transform(example + APP, { loader: "ts" });
   const worker = {
     ...moduleWorker(await bundleSource(code, { dir: import.meta.dirname })),
     bindings: { OAUTH_CLIENT_ID: CLIENT.client_id, OAUTH_CLIENT_SECRET: CLIENT.client_secret },

@@ -35,9 +35,7 @@ it("records each order once, although steps overlap and one is retried", async (
   const page = readFileSync(new URL("../../../docs/guides/locks.md", import.meta.url), "utf8");
   const example = parseExamples(page).find(({ code }) => code.includes("step.do"))?.code ?? "";
   const [write = ""] = /if \(!ids.*/.exec(example) ?? [];
-  const source = replaceOrThrow(example, write, `await afterRead(kv); ${write} afterWrite();`)
-    .replace("edge-kv-patterns/durable-objects", "../../../durable-objects/index.ts")
-    .replace("edge-kv-patterns", "../../library/index.ts");
+  const source = replaceOrThrow(example, write, `await afterRead(kv); ${write} afterWrite();`);
   const { code } = await transform(source + APP, { loader: "ts" });
   const worker = {
     ...moduleWorker(await bundleSource(code, { dir: import.meta.dirname })),

@@ -22,7 +22,7 @@ beforeAll(async () => {
     .match(/^(?:import|const key) [^\n]*|^(?:async )?function .*?^}/gms);
   const [live] = readExamples("recipes/live-updates.md");
   const source = `${forum?.join("\n")}
-    ${live?.replace("export default", "const app =").replace(/^import { patterns }.*/m, "")}
+    ${live?.replace("export default", "const app =")}
     const values = async (db, kind) => (await db.list({ prefix: key(kind) })).items.map(({ value }) => value);
     const transferNextWeek = (db, fields) => transfer({
       get: (name) => db.get(name),
@@ -39,9 +39,7 @@ beforeAll(async () => {
       const db = patterns(c.env, { deadlineMs: 30_000 }).store(store);
       const result = await functions[name](db, ...args).catch((error) => error.code ?? error.name);
       return c.json(result === undefined || result?.version ? "ok" : result);
-    });`
-    .replaceAll("edge-kv-patterns/durable-objects", "../../../durable-objects/index.ts")
-    .replaceAll("edge-kv-patterns", "../index.ts");
+    });`;
   const { code } = await transform(source, { loader: "ts" });
   const durableObjects = {
     SSTABLE_STORE: { className: "SstableStore", useSQLite: true },

@@ -22,9 +22,7 @@ it("the guide's error handler passes on the response that an error carries", asy
     import { session, signInOrThrow } from "./functions/session-store/index.ts";
     app.post("/admin", basicAuth({ username: "ann", password: "secret" }));
     app.post("/sign-in", session({ optional: true }), (c) => signInOrThrow(c, { userId: c.req.query("user") }));
-    app.post("/bug", () => JSON.parse(""));`
-    .replace("edge-kv-patterns/durable-objects", "./durable-objects/index.ts")
-    .replace("edge-kv-patterns", "./functions/library/index.ts");
+    app.post("/bug", () => JSON.parse(""));`;
   const { code } = await transform(source, { loader: "ts" });
   const bindings = {
     UPSTASH_REDIS_REST_URL: redis.url,

@@ -1,6 +1,23 @@
 /** @module Bundles a test's own Worker from the checkout's source, for Miniflare. */
-import { build } from "esbuild";
+import { join } from "node:path";
+import { build, type Plugin } from "esbuild";
+import manifest from "../../../package.json" with { type: "json" };
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
+import { ROOT } from "../../command-support/install-location.ts";
+
+const ENTRY_POINTS: Readonly<Record<string, string | { default: string }>> = manifest.exports;
+
+/** Resolves the package's entry points to the checkout's source, so that the manual's examples run as they stand. */
+const ownPackage: Plugin = {
+  name: "own-package",
+  setup({ onResolve }) {
+    onResolve({ filter: /^edge-kv-patterns(\/|$)/ }, ({ path }) => {
+      const entry = ENTRY_POINTS[path.replace(manifest.name, ".")];
+      if (typeof entry !== "object") return undefined;
+      return { path: join(ROOT, entry.default.replace("dist/", "").replace(/js$/, "ts")) };
+    });
+  },
+};
 
 /** Returns one ES module. The imports of `source` are resolved from `dir`. */
 export async function bundleSource(source: string, { dir }: { dir: string }): Promise<string> {
@@ -11,6 +28,7 @@ export async function bundleSource(source: string, { dir }: { dir: string }): Pr
     format: "esm",
     conditions: ["workerd", "worker", "browser"],
     external: ["cloudflare:*", "node:*"],
+    plugins: [ownPackage],
     loader: { ".lua": "text", ".sql": "text" },
   });
   return outputFiles[0]?.text ?? "";

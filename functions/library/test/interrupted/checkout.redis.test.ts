@@ -50,9 +50,7 @@ const SHOP = `import app from "./examples/shop/src/worker.ts";
 
 const read = (path: string) => readFileSync(join(ROOT, path), "utf8");
 
-/** Resolves the package's entry points to the checkout's source. */
 async function bundle(contents: string) {
-  const { exports } = JSON.parse(read("package.json"));
   const stdin = { contents, resolveDir: ROOT, loader: "ts" } as const;
   const built = await build({
     stdin,
@@ -61,11 +59,7 @@ async function bundle(contents: string) {
     format: "esm",
     write: false,
   });
-  const source = `${built.outputFiles[0]?.text}`.replace(
-    /(?<=from ")edge-kv-patterns([^"]*)/g,
-    (_, path) => exports[`.${path}`].default.replace("dist/", "").replace(/js$/, "ts"),
-  );
-  return withLongFirstAttempt(await bundleSource(source, { dir: ROOT }));
+  return withLongFirstAttempt(await bundleSource(`${built.outputFiles[0]?.text}`, { dir: ROOT }));
 }
 
 const bundles = new Map<string, string>();

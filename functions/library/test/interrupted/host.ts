@@ -39,7 +39,9 @@ function inSteps<Target extends object>(target: Target): Target {
   return new Proxy(Object.create(null), { get });
 }
 
-export function patterns(env: object) {
+export const patternsOf = () => patterns;
+
+function patterns(env: object) {
   const kv = openKv(env);
   return {
     store: () => inSteps(openStore(env)),

@@ -31,7 +31,9 @@ function inSteps<Target extends object>(kind: string, target: Target): Target {
   });
 }
 
-export function patterns(bindings: object) {
+export const patternsOf = () => patterns;
+
+function patterns(bindings: object) {
   const kv = realPatterns(bindings, { deadlineMs: 30_000 });
   return {
     store: (name: string) => inSteps("store", kv.store(name)),

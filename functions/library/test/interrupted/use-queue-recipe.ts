@@ -32,14 +32,13 @@ export function useQueueRecipe(page: string, names: Names) {
   beforeAll(async () => {
     const [example] = parseExamples(readFileSync(join(ROOT, "docs/recipes", page), "utf8"));
     const source = `${example?.code.replace("export default", "const recipe =")}
-      import { bloomSstable } from "../../../bloom-sstable/index.ts";
-      import { lineStreams } from "../../../line-streams/index.ts";
       import { withTooling } from "../../../tooling/index.ts";
       import { authenticate, fetch, sendReminder } from "./queue-host.ts";
       app.post("/cron", (c) => recipe.scheduled({}, c.env).then(() => c.text("")));
-      export default withTooling(recipe, { patterns: [bloomSstable, lineStreams] });`
-      .replace("edge-kv-patterns/durable-objects", "../../../../durable-objects/index.ts")
-      .replace(/edge-kv-patterns(?:\/consumers)?/g, "./queue-host.ts");
+      export default withTooling(recipe, { patterns: [bloomSstable, lineStreams] });`.replace(
+      /"edge-kv-patterns(?:\/consumers)?"/g,
+      '"./queue-host.ts"',
+    );
     code = await bundleSource((await transform(source, { loader: "ts" })).code, {
       dir: import.meta.dirname,
     });

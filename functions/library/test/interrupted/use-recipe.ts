@@ -20,8 +20,7 @@ const UNCOMPRESSED_POST = { method: "POST", headers: { "Accept-Encoding": "ident
 
 async function bundleRecipe(page: string): Promise<string> {
   const recipe = parseExamples(readFileSync(join(ROOT, "docs/recipes", page), "utf8"))[0]
-    ?.code.replace("edge-kv-patterns/durable-objects", "../../../../durable-objects/index.ts")
-    .replace("edge-kv-patterns", "./host.ts")
+    ?.code.replace('"edge-kv-patterns"', '"./host.ts"')
     .replace("export default", "const recipe =");
   const source = `import { authenticate, emailTicket, host, log as console, scheduler, verifyGame } from "./host.ts";
     ${recipe}

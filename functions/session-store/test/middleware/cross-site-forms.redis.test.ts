@@ -65,10 +65,7 @@ async function bundleShop(): Promise<string> {
         const SESSION_ORIGINS = url.searchParams.has("listed") ? "https://localhost:" + port : "";
         return shop.fetch(request, withPatientSessions({ ...env, SESSION_ORIGINS }), ctx);
       },
-    };`
-    .replace("edge-kv-patterns/durable-objects", "../../../../durable-objects/index.ts")
-    .replace("edge-kv-patterns/session-store", "../../index.ts")
-    .replace("edge-kv-patterns", "../../../library/index.ts");
+    };`;
   const { code } = await transform(source, { loader: "ts" });
   return await bundleSource(code, { dir: import.meta.dirname });
 }
