@@ -5,6 +5,7 @@ import {
   HEARTBEAT_INTERVAL_MS_MIN,
   HEARTBEAT_TIMEOUT_ROUND_TRIPS,
   HEARTBEATS_PER_LEASE,
+  REQUEST_TIMEOUT_MS,
   RESPONSE_TIMEOUT_MS_MIN,
 } from "../../limits.ts";
 import { pause, type Timeout } from "../../platform/abortable.ts";
@@ -43,6 +44,8 @@ export async function sendHeartbeats(
   // already gone on arrival.
   let roundTripMs = Math.min(granted.tookMs, Math.max(0, ttlMs - leftMs()));
   let wasSlow = false;
+  // The last lease seems to end slightly before `maxHoldMs`, because it allows for clock drift and transit.
+  const isLastLease = () => data.holdDeadlineInMs - data.expiresInMs < ttlMs / 50 + 5 + roundTripMs;
   try {
     while (!workEnded.aborted) {
       // The response has to arrive before the lease ends, so a distant caller renews earlier.
@@ -68,20 +71,21 @@ export async function sendHeartbeats(
       // Reserve no time for transit: a late renewal is worth more than a timely error.
       const renew = (timeout: Timeout) => sendOnce(service, heartbeat, timeout, 0);
       const timeout = { timeoutMs, signal: workEnded };
-      const result: LeaseResult = await (wasSlow
-        ? sendHedged(renew, timeout, intervalMs)
-        : renew(timeout));
-      wasSlow = result.error !== undefined && result.tookMs > timeoutMs / 2;
-      if (!result.error) {
+      let result: LeaseResult | undefined;
+      if (!isUncertain && (isLastLease() || leftMs() <= 0)) {
+        // A retry cannot save this lease, and the service would blame its store for missing a tiny deadline. So only
+        // the wait for the response ends with the lease.
+        const reply = renew({ ...timeout, timeoutMs: REQUEST_TIMEOUT_MS });
+        result = (await Promise.race([reply, pause(leftMs(), workEnded)])) ?? undefined;
+      } else result = await (wasSlow ? sendHedged(renew, timeout, intervalMs) : renew(timeout));
+      wasSlow = result?.error !== undefined && result.tookMs > timeoutMs / 2;
+      if (result && !result.error) {
         data = result.data;
         roundTripMs = result.tookMs;
       }
-      endsAtMs = Math.max(endsAtMs, result.endsAtMs);
-      if (result.error?.status === 409 || leftMs() <= 0) {
-        // Detect whether `maxHoldMs` was reached. The last lease ends slightly before that limit to allow for clock
-        // drift, hence the tolerance.
-        const holdTimeAfterLeaseMs = data.holdDeadlineInMs - data.expiresInMs;
-        const reachedMaxHold = leftMs() <= 0 && holdTimeAfterLeaseMs < ttlMs / 50 + 5;
+      endsAtMs = Math.max(endsAtMs, result?.endsAtMs ?? endsAtMs);
+      if (result?.error?.status === 409 || leftMs() <= 0) {
+        const reachedMaxHold = leftMs() <= 0 && isLastLease();
         onLost(reachedMaxHold ? "it was held for maxHoldMs" : "its lease expired or was ended");
         break;
       }

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { LockLost, LockRefused } from "./lock-errors.ts";
+import { distributedLockApi } from "./methods.ts";
 import { type HeldLock, type LockService, withLock } from "./with-lock.ts";
 
 const OPTIONS = { space: "garden", name: "hose", owner: "ann", ttlMs: 100 };
@@ -97,6 +98,56 @@ describe("a wait with a limit", () => {
       code: "no_answer",
     });
     expect(asked).toHaveLength(6);
+  });
+});
+
+it("a wait limit that has no effect is logged once, also for `held.lock`", async ({ expect }) => {
+  const warn = spyOnLog("warn");
+  const kv = distributedLockApi(serviceWith({ acquire: [() => json(GRANT)] }).service);
+  const lock = (options: object) => kv.lock("a", () => {}, options);
+  await lock({ waitMs: 500, deadlineMs: undefined });
+  expect(warn).not.toHaveBeenCalled();
+  await kv.lock("a", (held) => held.lock("b", () => {}, { waitMs: "500" } as object));
+  await lock({ deadlineMs: 500 });
+  await lock({ deadlineMs: 500 });
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining("a waitMs that is text")],
+    [expect.stringMatching(/no option deadlineMs.* Use waitMs/)],
+  ]);
+});
+
+describe("the last lease before `maxHoldMs`", () => {
+  /** Holds a lock whose lease cannot be extended. A round trip takes 100 ms, which the service deducts. */
+  async function holdToTheEnd(forcedAtMs = Infinity) {
+    const startedAtMs = Date.now();
+    const elapsedMs = () => Date.now() - startedAtMs;
+    const deadlines: number[] = [];
+    const fetch: LockService["fetch"] = async (url, { headers }) => {
+      if (url.endsWith("heartbeat"))
+        deadlines.push(Number(new Headers(headers).get("Kv-Deadline-Ms")));
+      const holdDeadlineInMs = 2_000 - elapsedMs();
+      const expiresInMs = Math.max(0, holdDeadlineInMs - 100);
+      await new Promise((resolve) => setTimeout(resolve, 100));
+      return elapsedMs() > forcedAtMs
+        ? json({ code: "not_held", retryable: false, status: 409 }, 409)
+        : json({ ...GRANT, expiresInMs, holdDeadlineInMs });
+    };
+    const service = { ...serviceWith({}).service, fetch };
+    return await withLock(service, { ...OPTIONS, ttlMs: 2_000 }, async ({ signal }) => {
+      await untilAborted(signal);
+      return { reason: signal.reason.message, lostAtMs: elapsedMs(), deadlines };
+    });
+  }
+
+  it("ends on time, without a deadline that a healthy store would miss", async ({ expect }) => {
+    const { reason, lostAtMs, deadlines } = await holdToTheEnd();
+    expect([reason, lostAtMs < 2_000]).toEqual([expect.stringContaining("maxHoldMs"), true]);
+    expect(Math.min(...deadlines)).toBeGreaterThanOrEqual(1_000);
+  });
+
+  it("still notices a forced release", async ({ expect }) => {
+    const { reason, lostAtMs } = await holdToTheEnd(1_000);
+    expect([reason, lostAtMs < 1_500]).toEqual([expect.stringContaining("was ended"), true]);
   });
 });
 

@@ -3,7 +3,9 @@
  * The client side of the lock service: acquires a lease, renews it while work runs, and releases it.
  */
 
+import { asRecord } from "../../../kernel/as-record.ts";
 import { tenantNote } from "../../../kernel/tenant-names.ts";
+import { warnOnce } from "../../../kernel/warnings.ts";
 import { call } from "../../call/call.ts";
 import {
   FAILURES_MAX,
@@ -96,6 +98,10 @@ async function acquireAndRun<Result>(
     "holders",
     "holdUntilBodyEnds",
   ]);
+  if (typeof limitMs === "string")
+    warnOnce("lock cannot honor a waitMs that is text. Pass a number.");
+  if (asRecord(params)["deadlineMs"] !== undefined)
+    warnOnce("lock has no option deadlineMs, so it is ignored. Use waitMs.");
   const { owner = newId(), ttlMs = LEASE_MS, ...options } = roundDurations(params);
   const { holdUntilBodyEnds } = params;
   const lost = new AbortController();
