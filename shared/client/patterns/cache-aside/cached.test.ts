@@ -1,6 +1,7 @@
 import { beforeEach, describe, expectTypeOf, it, type Mock, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import type { TypedCall } from "../../call/call-types.ts";
+import { createClient } from "../../index.ts";
 import type { JsonOf } from "../../methods/json-of.ts";
 import { type Problem, Refused } from "../../problem.ts";
 import { cached, forget } from "./cached.ts";
@@ -135,7 +136,39 @@ describe("`cached`", () => {
   });
 });
 
+it("a loader that has waited ten seconds for another says so once", async ({
+  expect,
+  onTestFinished,
+}) => {
+  const warn = spyOnLog("warn");
+  vi.useFakeTimers().setTimerTickMode("nextTimerAsync");
+  onTestFinished(() => void vi.useRealTimers());
+  const stillLoading = (async () => ({ data: { cursor: 1 } })) as unknown as TypedCall;
+  const wait = (deadlineMs: number) => cached(stillLoading, "user", () => 1, { deadlineMs });
+  const waitInLoader = (deadlineMs: number) =>
+    cached(answering(GRANTED, STORED).request, "team", () => wait(deadlineMs));
+  const logged = () => warn.mock.calls.filter(([line]) => /each other's id/.test(line));
+  await wait(30_000);
+  await waitInLoader(9_000);
+  expect(logged()).toEqual([]);
+  await waitInLoader(30_000);
+  expect(logged()).toEqual([[expect.stringContaining("kv.cached has waited 10 s")]]);
+});
+
 describe("`forget`", () => {
+  it("warns once of further IDs, but not as a callback", async ({ expect }) => {
+    const warn = spyOnLog("warn");
+    const kv = createClient({ url: "http://kv.test", fetch: async () => Response.json({}) });
+    const forgetAny = kv.forget as (...ids: unknown[]) => Promise<void>;
+    await Promise.all(["a", "b"].map(kv.forget));
+    await forgetAny("a", "a", new Set("a"));
+    await forgetAny("a", { deadlineMs: 1 });
+    expect(warn).not.toHaveBeenCalled();
+    await forgetAny("a", "b");
+    await forgetAny("a", ["b"]);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining("several IDs as an array")]]);
+  });
+
   it("takes one id or a list", async ({ expect }) => {
     const { request, sent } = answering(STORED, STORED);
     await forget(request, "a");

@@ -123,6 +123,7 @@ export async function cached<Value>(
       withTtl,
       keepAlive,
       startTimer,
+      onWait: nesting.onWait,
     });
     warnOrThrow(error, tenant);
     const isCached = data && data.grant === undefined && data.cursor === undefined;

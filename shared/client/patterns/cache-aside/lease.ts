@@ -29,7 +29,6 @@ import { mayBeUnsupported } from "../../older-services.ts";
 import { onAbort, pause } from "../../platform/abortable.ts";
 import { newId } from "../../platform/new-id.ts";
 import { clock } from "../../platform/platform.ts";
-import { warnIfMaybeNested } from "./nested-loads.ts";
 
 /**
  * The longest load whose result is cached. A grant (the permission to load and store a value) is valid for this long.
@@ -48,9 +47,6 @@ const AWAITED_LOADS_MAX = 2;
  */
 const QUICK_FAILURE_MS = 500;
 
-/** After waiting this long, warn that the call may be nested in its own loader. */
-const LONG_WAIT_MS = 3_000;
-
 const HEARTBEAT_MS_MIN = 1_000;
 const HEARTBEAT_MS_MAX = 15_000;
 /** How long a lease lasts beyond the next heartbeat: long enough for that heartbeat to time out and be retried. */
@@ -61,6 +57,8 @@ type Lookup = AnswerOf<"GET /cache-aside/loaded/{id}">;
 
 interface LookupOptions extends CallOptions, Required<Pick<Service, "keepAlive">> {
   readonly startTimer: After;
+  /** Called after each poll that leaves the caller waiting. */
+  readonly onWait: (waitedMs: number) => void;
   readonly withTtl?: "true" | undefined;
   readonly staleWhileRevalidateMs?: number | undefined;
 }
@@ -113,7 +111,7 @@ export async function awaitValueOrGrant(
       if (result.data.loadId) loadIds.add(result.data.loadId);
       if (cursor === undefined || loadIds.size > AWAITED_LOADS_MAX) return result;
     }
-    if (waitedMs > LONG_WAIT_MS) warnIfMaybeNested();
+    options.onWait(waitedMs);
     const leftMs = (deadlineMs ?? LOAD_MS_MAX) - waitedMs;
     if (leftMs <= 0) return result;
     const backoffDelayMs = exponentialDelayMs(poll, EARLY_POLL_BACKOFF);

@@ -3,6 +3,7 @@
  * `kv.cached`, `kv.forget` and `kv.items`: a Redis cache in front of your own data, or of JSON in Postgres.
  */
 
+import { warnOnce } from "../../../kernel/warnings.ts";
 import type { Service } from "../../call/call.ts";
 import { dispatcher, requester } from "../../methods/invoke.ts";
 import type { JsonOf } from "../../methods/json-of.ts";
@@ -25,7 +26,8 @@ export interface CacheAsideApi {
    *
    * A loader may call `kv.cached` for other IDs. A call for its own ID skips the cache and logs a warning. Detecting
    * that after the loader's first `await` needs Node.js or `nodejs_compat`; without them, the call waits until its
-   * `deadlineMs` and logs a warning after 3 seconds.
+   * `deadlineMs` and logs a warning after 3 seconds. Two loaders that read each other's ID also wait that long, and log
+   * a warning after 10 seconds.
    *
    * @example
    * const user = await kv.cached(`user:${id}`, () => db.findUser(id), { ttlMs: 300_000 });
@@ -70,7 +72,17 @@ export function cacheAsideApi(service: Service): CacheAsideApi {
   const scope = { name, clock, keepAlive, runtime, shareTimers, tenant };
   return {
     cached: (id, load, options) => cached(request, id, load, options, scope),
-    forget: (ids) => forget(request, ids),
+    forget(ids, ...rest: unknown[]) {
+      // `ids.map(kv.forget)` passes an index and the list.
+      const isCallback = typeof rest[0] === "number" && Array.isArray(rest[1]);
+      // `forEach` of a set passes the ID twice, and then the set.
+      if (
+        !isCallback &&
+        rest.flat().some((id) => id !== ids && /^(string|number)$/.test(typeof id))
+      )
+        warnOnce("kv.forget ignores all arguments but the first. Pass several IDs as an array.");
+      return forget(request, ids);
+    },
     items: withTyped(createValues(service, "/cache-aside/items/{id}")),
   };
 }

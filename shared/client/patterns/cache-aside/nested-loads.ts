@@ -1,6 +1,7 @@
 /**
  * @module
- * Detects a `kv.cached` inside the loader of the same id, which would wait for its own caller.
+ * Detects a `kv.cached` inside the loader of the same id, which would wait for its own caller. Two loaders that wait for
+ * each other may run in different isolates, so only their long wait shows.
  *
  * Only `AsyncLocalStorage` can tell such a call from a concurrent one after the loader's first `await`. Browsers and Workers
  * without Node.js compatibility lack it, so there a long wait is logged instead.
@@ -11,6 +12,10 @@ import { warnOnce } from "../../../kernel/warnings.ts";
 
 /** A loader that is nested this deep under its own id is considered recursive. */
 const DEPTH_MAX = 8;
+/** After waiting this long, warn that the call may be nested in its own loader. */
+const NESTED_WAIT_MS = 3_000;
+/** After a loader has waited this long for another, warn that they may be waiting for each other. */
+const CROSSED_WAIT_MS = 10_000;
 
 interface Load {
   readonly id: string;
@@ -39,6 +44,8 @@ const sharedState = /* @__PURE__ */ isolateWide<{ context?: LoadStorage }>(
 export interface LoadScope {
   readonly isNested: boolean;
   run<Value>(load: () => Value | PromiseLike<Value>): Promise<Value>;
+  /** Warns if the call has waited suspiciously long for another caller's load. */
+  onWait(waitedMs: number): void;
 }
 
 /**
@@ -68,18 +75,20 @@ export function loadScope(id: string, cacheName: (() => string) | undefined): Lo
         currentLoad.isRunning = false;
       }
     },
+    // Any slow load can trigger these warnings, so they omit the id, which may be a secret.
+    onWait(waitedMs) {
+      if (waitedMs > NESTED_WAIT_MS && sharedState.context?.endsAtAwait) {
+        warnOnce(
+          "kv.cached is still waiting for another load of the same id. If it was called inside its own loader, or two loaders read each other's id, remove one of the calls. In a Worker, the flag nodejs_compat lets it detect the first.",
+        );
+      }
+      if (waitedMs >= CROSSED_WAIT_MS && enclosingLoads.some(({ isRunning }) => isRunning)) {
+        warnOnce(
+          "A loader of kv.cached has waited 10 s for another. If two loaders read each other's id, remove one of the calls.",
+        );
+      }
+    },
   };
-}
-
-/**
- * Warns after a long wait if nesting cannot be detected. Any slow load can trigger this, so the message omits the id,
- * which may be a secret.
- */
-export function warnIfMaybeNested(): void {
-  if (!sharedState.context?.endsAtAwait) return;
-  warnOnce(
-    "kv.cached is still waiting for another load of the same id. If it was called inside its own loader, remove one of the calls. In a Worker, the flag nodejs_compat lets it detect that.",
-  );
 }
 
 interface NodeProcess {
