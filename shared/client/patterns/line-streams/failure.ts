@@ -29,17 +29,29 @@ export class PermanentError extends BrandedError {
 export class RetryAfterError extends BrandedError {
   protected static override readonly brand: string = "RetryAfterError@1";
   override readonly name: string = "RetryAfterError";
-  /** Milliseconds, or the text of a `Retry-After` header: `30` is 30 ms, and `"30"` is 30 s. If it is null or invalid, the usual backoff applies. */
+  /**
+   * Milliseconds, or the text of a `Retry-After` header: `30` is 30 ms, and `"30"` is 30 s. A time can be an HTTP date, ISO 8601
+   * or a `Date`, which is stored as an HTTP date. If it is null, the usual backoff applies. An invalid value also logs a warning.
+   */
   readonly retryAfter: number | string | null;
 
   constructor(
     message: string,
-    retryAfter: number | string | null | undefined,
+    // biome-ignore lint/style/noRestrictedGlobals: a type, which does not read the clock
+    retryAfter: number | string | Date | null | undefined,
     options?: { cause?: unknown },
   ) {
     super(message, options);
-    this.retryAfter = retryAfter ?? null;
+    this.retryAfter =
+      // biome-ignore lint/style/noRestrictedGlobals: converting a time does not read the clock
+      retryAfter instanceof Date ? toHttpDate(retryAfter.getTime()) : (retryAfter ?? null);
   }
+}
+
+/** Rounds up to whole seconds, so that the retry is not early. */
+function toHttpDate(atMs: number): string {
+  // biome-ignore lint/style/noRestrictedGlobals: converting a time does not read the clock
+  return new Date(Math.ceil(atMs / 1_000) * 1_000).toUTCString();
 }
 
 export const ERROR_CHARACTERS_MAX = 1_000;

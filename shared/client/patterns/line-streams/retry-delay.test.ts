@@ -1,4 +1,5 @@
 import { describe, it } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { KvError } from "../../problem.ts";
 import { LockRefused } from "../distributed-lock/lock-errors.ts";
 import { RetryAfterError } from "./failure.ts";
@@ -57,20 +58,36 @@ it.for([
   ["Saturday, 02-Jan-27 12:01:00 GMT", 60_000],
   ["Sat Jan  2 12:01:00 2027", 60_000],
   ["Sat, 02 Jan 2027 11:00:00 GMT", 0],
-  ["in 3600", 0],
+  ["Sat Jan 02 2027 13:01:00 GMT+0100 (Central European Standard Time)", 60_000],
+  ["2027-01-02T12:01:00.000Z", 60_000],
+  ["2027-01-03", 43_200_000],
+  ["3 January 2027 UTC", 43_200_000],
+  [new Date("2027-01-02T12:00:59.001Z"), 60_000],
   ["-3600", 0],
   ["", 0],
   [-1, 0],
-  [Number.NaN, 0],
   [null, 0],
   [undefined, 0],
 ] as const)(
   "a RetryAfterError with %o asks for %i ms, plus jitter",
   ([retryAfter, ms], { expect }) => {
+    const warn = spyOnLog("warn");
     const error = new RetryAfterError("Busy", retryAfter);
     const delays = [0, 1].map((random) =>
       requestedDelayMs(error, Date.UTC(2027, 0, 2, 12), () => random),
     );
-    expect(delays).toEqual([ms, ms + ms / 10]);
+    expect([...delays, warn.mock.calls]).toEqual([ms, ms + ms / 10, []]);
   },
 );
+
+it("a RetryAfterError stores a Date as an HTTP date", ({ expect }) => {
+  const { retryAfter } = new RetryAfterError("Busy", new Date("2027-01-02T12:01:00Z"));
+  expect(retryAfter).toBe("Sat, 02 Jan 2027 12:01:00 GMT");
+});
+
+it("a delay that is not understood is ignored, and logged once", ({ expect }) => {
+  const warn = spyOnLog("warn");
+  for (const retryAfter of ["1h", "in 3600", Number.NaN, new Date(Number.NaN)])
+    expect(requestedDelayMs(new RetryAfterError("Busy", retryAfter), 0, () => 0)).toBe(0);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining("RetryAfterError is neither")]]);
+});

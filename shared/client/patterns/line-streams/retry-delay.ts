@@ -7,17 +7,15 @@
  */
 import { asRecord } from "../../../kernel/as-record.ts";
 import { exponentialDelayMs } from "../../../kernel/backoff.ts";
+import { parseRetryAfter } from "../../../kernel/retry-after.ts";
 import type { Random } from "../../../kernel/time.ts";
+import { warnOnce } from "../../../kernel/warnings.ts";
 import { DEADLINE_MS, REQUEST_TIMEOUT_MS, RETRY_AFTER_MS_MAX, RETRY_MS_MAX } from "../../limits.ts";
 import { nestedErrors } from "../../problem.ts";
 import { RetryAfterError } from "./failure.ts";
 
 /** A requested delay grows by up to this fraction, so that a backlog does not return all at once. */
 const RETRY_AFTER_JITTER = 0.1;
-/** The date formats of RFC 9110, section 5.6.7. Some servers write the zone or the day as in an email. */
-const HTTP_DATE =
-  /^[a-z]{3,9}, \d\d?[ -][a-z]{3}[ -]\d{2,4} \d\d:\d\d:\d\d (?:GMT|UTC|[+-]\d{4})$/i;
-const ASCTIME_DATE = /^[a-z]{3} [a-z]{3} [ \d]\d \d\d:\d\d:\d\d \d{4}$/i;
 
 /** The backoff after a failed delivery: it doubles each time, up to an hour. */
 export function retryDelayMs(retryMs: number, deliveries: number): number {
@@ -48,23 +46,25 @@ export function redeliveryDelayMs(
   return Math.min(RETRY_MS_MAX, backoffMs + outageMs);
 }
 
-/** Parses milliseconds, or a `Retry-After` header. Returns at most a day, and 0 if the value is invalid or in the past. */
-export function parseRetryAfter(value: number | string | null, nowMs: number): number {
-  const ms = typeof value === "number" ? value : parseHeader(String(value).trim(), nowMs);
+/**
+ * Converts milliseconds or a `Retry-After` header to a delay of at most a day. Returns 0 if the value is missing or in
+ * the past, and also, with a warning, if it is not understood.
+ *
+ * @param source begins the warning
+ */
+export function toRetryAfterMs(
+  value: number | string | null,
+  nowMs: number,
+  source: string,
+): number {
+  const ms = typeof value === "number" ? value : parseRetryAfter(value, nowMs);
+  if (Number.isNaN(ms)) warnOnce(`${source} is neither a number nor a date, so it is ignored.`);
   return ms > 0 ? Math.ceil(Math.min(ms, RETRY_AFTER_MS_MAX)) : 0;
-}
-
-function parseHeader(text: string, nowMs: number): number {
-  if (/^\d+(?:\.\d+)?$/.test(text)) return Number(text) * 1_000;
-  // `Date.parse` finds a date in almost any text with a number, and assumes local time unless it names a zone.
-  if (!HTTP_DATE.test(text) && !ASCTIME_DATE.test(text)) return 0;
-  // biome-ignore lint/style/noRestrictedGlobals: parsing does not read the clock
-  return Date.parse(ASCTIME_DATE.test(text) ? `${text} GMT` : text) - nowMs;
 }
 
 /** The delay that a `RetryAfterError` asks for, with jitter. Otherwise 0. */
 export function requestedDelayMs(thrown: unknown, nowMs: number, random: Random): number {
   if (!(thrown instanceof RetryAfterError)) return 0;
-  const ms = parseRetryAfter(thrown.retryAfter, nowMs);
+  const ms = toRetryAfterMs(thrown.retryAfter, nowMs, "The delay of a RetryAfterError");
   return Math.round(ms * (1 + RETRY_AFTER_JITTER * random()));
 }
