@@ -77,7 +77,7 @@ export async function readPending(
             name,
             consumer === null ? "" : encodeConsumer(consumer),
             limit,
-            after === null ? "-" : `(${after.streamId}`,
+            after === null ? "-" : nextStreamId(after.streamId),
           ],
           { timeoutMs },
         );
@@ -95,6 +95,12 @@ export async function readPending(
   );
   const isEmpty = after === null && isOnlyDeclared(context, { topic, group: name }, page);
   return isEmpty ? { kind: "pending", pending: [], cursor: null } : page;
+}
+
+/** Upstash does not document an exclusive start for `XPENDING`. A cursor's sequence has at most 15 digits. */
+function nextStreamId(streamId: string): string {
+  const [ms, sequence] = streamId.split("-");
+  return `${ms}-${Number(sequence) + 1}`;
 }
 
 function decodePending(

@@ -19,6 +19,11 @@ describe("the checks for the Lua subset", () => {
     }
   });
 
+  it("reject an exclusive start of XPENDING", async ({ expect }) => {
+    const wrong = "redis.call('XPENDING', 's', 'g', '(1-0', '+', 1)";
+    expect(await evaluate(wrong)).toContain("needs an inclusive start");
+  });
+
   it("change nothing else", async ({ expect }) => {
     expect(await evaluate("math.min(math.huge, math.floor(2.5))")).toBe(2);
     expect(await evaluate("string.format('%s %% %03d', string.upper('a'), 7)")).toBe("A % 007");

@@ -4,7 +4,7 @@
  * runner applies it to every `.lua` file that a test in Node imports.
  *
  * Upstash very probably runs scripts on gopher-lua, while the local stack uses Redis's Lua 5.1. Write only what both
- * agree on. This module enforces rule 1 and rejects `redis.sha1hex`. The other rules must be checked in review.
+ * agree on. This module enforces rules 1 and 12, and rejects `redis.sha1hex`. The other rules must be checked in review.
  *
  * 1. Call `tonumber()` on a string before passing it to `math.*`, or to `%d` or `%f` of `string.format`. On gopher-lua,
  *    `string.format('%.0f', '12')` returns `%!f(string=)`, and versions before 2023 reject `math.min('2', 3)`.
@@ -26,6 +26,7 @@
  *     is not known to have the others.
  * 11. Do not rely on the order of `pairs`, `HKEYS` or `HGETALL`, or on the start of an error message. The order
  *     differs, and an error starts with `@user_script:N:`.
+ * 12. Start `XPENDING` at the next ID instead of `(id`. Upstash documents an exclusive start only for `XRANGE`.
  *
  * Comments are stripped before Redis sees a script, but line numbers are preserved and continue across joined files.
  * gopher-lua is at https://github.com/yuin/gopher-lua.
@@ -61,7 +62,14 @@ const STRICT = {
       end
       return _G.string.format(format, ...)
     end }, { __index = _G.string })`,
+  xpending: `
+    local function strict_xpending(...)
+      if _G.string.sub(select(3, ...) or '', 1, 1) == '(' then error('XPENDING needs an inclusive start for Upstash', 2) end
+      return redis.call('XPENDING', ...)
+    end`,
 };
+
+const XPENDING_CALL = "redis.call('XPENDING', ";
 
 /**
  * Adds the strict libraries to a script, without changing its line numbers.
@@ -73,7 +81,10 @@ export function withSubsetChecks(source: string): string {
   const checks = [
     ...(source.includes("math.") ? [STRICT.math] : []),
     ...(source.includes("string.format") ? [STRICT.string] : []),
+    ...(source.includes(XPENDING_CALL) ? [STRICT.xpending] : []),
   ];
   const line = checks.join("").replaceAll(/\n\s*/g, " ");
-  return source.replace("\n", () => `\n${line}${line === "" ? "" : " "}`);
+  return source
+    .replaceAll(XPENDING_CALL, "strict_xpending(")
+    .replace("\n", () => `\n${line}${line === "" ? "" : " "}`);
 }

@@ -26,13 +26,17 @@ local after_id = ARGV[3]
 local after_partition = tonumber(ARGV[4])
 local group_name = ARGV[5]
 
+-- Upstash does not document an exclusive start for XPENDING.
+local after = stream_position(after_id)
+local next_id = string.format('%.0f-%.0f', after.time, after.sequence + 1)
+
 local function partition_keys(partition)
   return unpack(KEYS, 2 + 3 * partition, 4 + 3 * partition)
 end
 
 local function read_positions(partition)
   local stream_key = partition_keys(partition)
-  local from = partition > after_partition and after_id or '(' .. after_id -- partitions can have the same ids
+  local from = partition > after_partition and after_id or next_id -- partitions can have the same ids
   local positions = {}
   for n, entry in ipairs(redis.call('XPENDING', stream_key, group_name, from, '+', limit + 1)) do
     positions[n] = stream_position(entry[1])
