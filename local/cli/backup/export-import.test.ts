@@ -708,7 +708,7 @@ describe("replacing stores", () => {
     for (const store of stores) await store.set("added", 5);
     await bank.store.set("1000", 11);
     const state = () => Promise.all([bank.total(), ...stores.map((store) => store.get("added"))]);
-    await replaceStores(bank.backup(), agree);
+    expect((await replaceStores(bank.backup(), agree)).text).toContain("with kv.forget");
     expect(await state()).toEqual([600, null, null, 5, 5]);
     expect(`${bank.output}`).toMatch(
       /stay as they are: newer\..*Pause all writers.*erased customers/,

@@ -23,7 +23,7 @@ import { type AdapterOptions, ServiceFailed } from "./pattern-adapter.ts";
 import { EXPORTABLE_PATTERNS } from "./patterns/patterns.ts";
 import { clearStore } from "./patterns/stores.ts";
 import { readBackup } from "./read-backup.ts";
-import { describeExclusions, otherTenantsNotice } from "./restore-notices.ts";
+import { CACHE_NOTICE, describeExclusions, otherTenantsNotice } from "./restore-notices.ts";
 
 /** What became of the records. Those of boards are `merged`, because the service does not say which scores it changed. */
 type Counts = Record<"written" | "kept" | "merged" | "expired", number>;
@@ -136,7 +136,7 @@ function conclude(
     ...backup,
     patterns: backup.patterns ?? servedPatterns(backup),
   });
-  const notices = [exclusions, ...otherTenantsNotice(tenants, backup.keyTenant)];
+  const notices = [exclusions, CACHE_NOTICE, ...otherTenantsNotice(tenants, backup.keyTenant)];
   if (failures.length + invalid.length > 0) {
     for (const notice of notices) backup.log(notice);
     backup.log(`From the files that were restored, ${formatCounts(counts)}`);

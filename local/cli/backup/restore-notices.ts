@@ -9,6 +9,9 @@ interface Selection {
 
 const NODE_BASED_PATTERNS = ["coordinator-ring", "quorum-consistency", "sharding-replica"] as const;
 
+export const CACHE_NOTICE =
+  "A restore leaves cached values in place. If kv.cached reads the restored data, invalidate its IDs with kv.forget, or wait until they expire.";
+
 /** Lists the kinds of data that a backup of the selected patterns does not include. */
 export function describeExclusions({ patterns, tenants }: Selection): string {
   const has = (...names: readonly ExportablePattern[]) =>
