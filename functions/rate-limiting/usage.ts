@@ -43,7 +43,30 @@ export async function readUsage(
     context,
     counters.map((policy) => ({ policy, key })),
   );
-  const [strictest] = usages.sort(byLeastRemaining);
+  return strictestVerdict(usages);
+}
+
+/**
+ * Like `readUsage`, but applies the limit that the key was last checked under, which may be that of another plan. Up to
+ * two round trips.
+ */
+export async function readRecordedUsage(
+  context: LimiterContext,
+  counters: Counters,
+  key: string,
+): Promise<CheckResult> {
+  const usages = await peek(
+    context,
+    counters.map((policy) => ({ policy: withRecordedLimits(policy), key })),
+  );
+  // An unused counter of a middleware list would cap a larger plan at the given limit.
+  return strictestVerdict(
+    usages.filter(({ policy, verdict }) => policy.isPerCall || verdict.remaining < policy.burst),
+  );
+}
+
+function strictestVerdict(usages: readonly Usage[]): CheckResult {
+  const [strictest] = usages.toSorted(byLeastRemaining);
   if (strictest === undefined) throw new MalformedReply();
   return strictest.verdict;
 }
@@ -140,16 +163,19 @@ function recordsPlanLimits(policy: Policy): boolean {
   return policy.isPerCall === true && hasLevels(policy);
 }
 
+/** With revision 0, the store applies the limits that each level has recorded, because every recorded revision is higher. */
+function withRecordedLimits(policy: Policy): Policy {
+  return recordsPlanLimits(policy) ? { ...policy, revision: 0 } : policy;
+}
+
 /** Drops the keys that exceed the given limit, but whose own plan has a higher limit that they have not reached. */
 async function dropKeysOnLargerPlans(
   context: LimiterContext,
   usages: readonly Usage[],
 ): Promise<Usage[]> {
-  // With revision 0, the store applies the limits that each level has recorded, because every recorded revision is
-  // higher.
   const lookups = usages
     .filter(({ policy }) => recordsPlanLimits(policy))
-    .map(({ policy, key }) => ({ policy: { ...policy, revision: 0 }, key }));
+    .map(({ policy, key }) => ({ policy: withRecordedLimits(policy), key }));
   const allowedUsages = (await peek(context, lookups)).filter(({ verdict }) => verdict.allowed);
   const keys = new Set(allowedUsages.map(({ key }) => key));
   return usages.filter(({ policy, key }) => !(recordsPlanLimits(policy) && keys.has(key)));

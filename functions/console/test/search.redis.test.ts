@@ -104,6 +104,29 @@ describe("a search for a full ID", { tags: "browser" }, () => {
     },
   );
 
+  it.for(["gcra", "quota"] as const)(
+    "judges a caller by the %s of their own plan",
+    async (algorithm, { expect }) => {
+      const name = `plans-${algorithm}`;
+      const plan = (limit: number) =>
+        kv.limiter(
+          algorithm === "gcra"
+            ? { name, algorithm, limit, windowMs: 8_640_000_000 }
+            : { name, algorithm, limit, period: "month" },
+        );
+      await plan(3).check("free", { cost: 3 });
+      await plan(100).check("paid", { cost: 5 });
+      const page = await show("rate-limiting/data");
+      await page.getByRole("link", { name: new RegExp(`^${name} 3 `) }).click();
+      await search(page, "Limited callers", "user:paid");
+      await page.getByRole("link", { name: "Open exactly" }).click();
+      expect(await page.getByText(/^(Not l|L)imited\. /).textContent()).toBe(
+        "Not limited. It may send 95 more now.",
+      );
+      await page.getByText("checked against a limit of 100.").waitFor();
+    },
+  );
+
   it("offers to invalidate an ID that has no fresh value, because it may have a stale one", async () => {
     const page = await show("cache-aside/data");
     await search(page, "Cached values", "expired");

@@ -13,6 +13,7 @@ import {
   LimiterLimitedReply,
   LimiterReserveBody,
   LimiterSettleBody,
+  LimiterUsageBody,
 } from "./limiter-schema.ts";
 import {
   CheckBody,
@@ -318,7 +319,7 @@ export const LIMITER_USAGE = {
     "Read what a key has left of the policy in the request, including what the middleware has counted",
   scope: "read",
   mutates: false,
-  body: LimiterKeyBody,
+  body: LimiterUsageBody,
   example: LIMITER_EXAMPLE,
   replies: GET_USAGE.replies,
   problems: STORE_PROBLEMS,

@@ -19,7 +19,7 @@ import { isInMiddlewareList, perCallPolicy, possibleCounters } from "../inline/c
 import { type DiscoveredPolicy, discoverPolicies } from "../inline/discover-policies.ts";
 import { ALGORITHMS, hasBurst, type Policy, periodOf } from "../policy.ts";
 import { PERIODS } from "../quota/periods.ts";
-import { listLimited, readUsage, resetUsage } from "../usage.ts";
+import { listLimited, readRecordedUsage, readUsage, resetUsage } from "../usage.ts";
 import { createInlineContext } from "./call-context.ts";
 import {
   LIMITER_CHECK,
@@ -132,8 +132,9 @@ export const limiterRoutes: readonly Endpoint[] = [
     }),
   ),
   endpoint("POST /limiter/usage", LIMITER_USAGE, async (call) => {
-    const { policy, key } = call.body;
-    return json(await readUsage(createInlineContext(call), possibleCounters(policy), key), 200);
+    const { policy, key, useRecordedLimit } = call.body;
+    const read = useRecordedLimit ? readRecordedUsage : readUsage;
+    return json(await read(createInlineContext(call), possibleCounters(policy), key), 200);
   }),
   endpoint("POST /limiter/limited", LIMITER_LIMITED, async (call) => {
     const { policy, cursor } = call.body;

@@ -69,6 +69,13 @@ const key = z
 
 export const LimiterKeyBody = z.strictObject({ policy, key });
 
+export const LimiterUsageBody = LimiterKeyBody.extend({
+  useRecordedLimit: z.boolean().optional().meta({
+    description:
+      "For per-plan limits with `gcra` or `quota`: applies the limit of the key's last check instead of the policy's. Default: false",
+  }),
+});
+
 export const LimiterCheckBody = z.strictObject({ policy, key, ...checkFields });
 
 export const LimiterReserveBody = z.strictObject({ policy, key, ...reserveFields });

@@ -19,6 +19,35 @@ describe("an inline policy", () => {
     expect(policiesOf({ ...fixed, burst: 1 })).toMatchObject([{ burst: 100 }]);
   });
 
+  it.for([
+    ["timezone", "timeZone"],
+    ["time_zone", "timeZone"],
+    ["onerror", "onError"],
+    ["onEror", "onError"],
+    ["brust", "burst"],
+    ["resetDai", "resetDay"],
+  ] as const)("warns once that %s should be %s", ([field, meant], { expect }) => {
+    const warn = spyOnLog("warn");
+    for (const _ of [1, 2]) policiesOf({ ...DAY, [field]: 1 });
+    expect(warn.mock.calls).toEqual([
+      [`The policy "day" ignores its field ${field}. Use ${meant}.`],
+    ]);
+  });
+
+  it("accepts the fields of a plan silently", ({ expect }) => {
+    const warn = spyOnLog("warn");
+    const own = { price: 9, limits: {}, region: "eu", resetDate: "", revisions: 3, boost: 2 };
+    policiesOf({
+      ...DAY,
+      ...own,
+      name: "plan",
+      onerror: undefined,
+      timezone: "UTC",
+      timeZone: "UTC",
+    });
+    expect(warn).not.toHaveBeenCalled();
+  });
+
   it("is rejected immediately, with the reason", ({ expect }) => {
     for (const [wrong, output] of [
       [{ ...MINUTE, limit: undefined }, '`limit` of the policy "api" is missing'],

@@ -10,6 +10,7 @@ import {
   hasConstantLimit,
   withCountableLimit,
 } from "../../../shared/protocols/rate-limiting/limits.ts";
+import { warnOfMisspelledFields } from "../../../shared/protocols/rate-limiting/misspelled-fields.ts";
 import { CHECKS_MAX } from "../check.ts";
 import {
   type DefinitionInput,
@@ -133,6 +134,7 @@ function validatePolicies(input: InlinePolicies): readonly Policy[] {
   const names = new Set(input.map(({ name }) => name).filter(isName));
   assert(names.size === input.length, `each policy needs its own \`name\`, of ${NAME_FORMAT}`);
   const policies = input.flatMap((policyInput) => {
+    warnOfMisspelledFields(policyInput);
     // The other settings are still validated, so that a mistake shows up on every plan.
     const policy = parseInlinePolicy(withCountableLimit(policyInput));
     const issues = Array.isArray(policy) ? policy : [];

@@ -58,7 +58,7 @@ export function InlinePolicy({ kv, listed }: KvProps & { readonly listed: Listed
   });
   const lookUp = async (name: string) => {
     const key = parseCaller(name);
-    const { data, error } = await kv.request(`POST ${LIMITER}/usage`, { body: { policy, key } });
+    const { data, error } = await readUsage(kv, { policy, key });
     return data?.allowed === false ? { data: toCallerEntry(key, data.retryAfterMs) } : { error };
   };
   return (
@@ -128,6 +128,14 @@ export function InlinePolicy({ kv, listed }: KvProps & { readonly listed: Listed
   );
 }
 
+/** Plans can share a name, so a caller is judged by the limit that its counter records. */
+async function readUsage(kv: KvProps["kv"], body: { policy: Policy; key: Caller }) {
+  const route = `POST ${LIMITER}/usage` as const;
+  const result = await kv.request(route, { body: { ...body, useRecordedLimit: true } });
+  // An older service rejects the field.
+  return result.error?.code === "bad_body" ? await kv.request(route, { body }) : result;
+}
+
 interface UsageProps extends KvProps {
   readonly policy: Policy;
   readonly name: string;
@@ -137,9 +145,12 @@ interface UsageProps extends KvProps {
 function Usage({ kv, policy, name, isLimitKnown }: UsageProps) {
   const body = { policy, key: parseCaller(name) };
   return (
-    <Loaded load={() => kv.request(`POST ${LIMITER}/usage`, { body })}>
-      {({ allowed, remaining, retryAfterMs }) => (
+    <Loaded load={() => readUsage(kv, body)}>
+      {({ allowed, limit, remaining, retryAfterMs }) => (
         <>
+          {limit !== policy.limit && (
+            <p>Its last request was checked against a limit of {limit}.</p>
+          )}
           {!isLimitKnown ? (
             <p>{allowed ? "No usage in this window." : "Has usage in this window."}</p>
           ) : allowed ? (

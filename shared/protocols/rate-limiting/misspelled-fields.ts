@@ -1,0 +1,33 @@
+/**
+ * @module
+ * Finds misspelled fields in the policies of the middleware and of `kv.limiter`. They cannot reject unknown fields,
+ * because a policy may be a row of the app's table of plans.
+ */
+import { asRecord } from "../../kernel/as-record.ts";
+import { warnOnce } from "../../kernel/warnings.ts";
+
+/** A required field needs no warning, because the policy is rejected without it. */
+const OPTIONAL_FIELDS = ["burst", "onError", "timeZone", "resetDay", "revision"];
+
+/** Warns of each field that resembles an optional one which the policy does not set. */
+export function warnOfMisspelledFields(policy: { readonly name: string }): void {
+  const values = asRecord(policy);
+  for (const [field, value] of Object.entries(values)) {
+    // A plan may well include a number of `revisions`.
+    if (value === undefined || field === "revisions") continue;
+    const typed = field.toLowerCase();
+    const meant = OPTIONAL_FIELDS.find(
+      (known) => values[known] === undefined && isOneTypoAway(typed, known.toLowerCase()),
+    );
+    if (meant) warnOnce(`The policy "${policy.name}" ignores its field ${field}. Use ${meant}.`);
+  }
+}
+
+/** Whether the texts differ by at most one wrong, extra or missing character, or by two swapped ones. */
+function isOneTypoAway(typed: string, known: string): boolean {
+  let same = 0;
+  while (same < known.length && typed[same] === known[same]) same += 1;
+  const [a, b] = [typed.slice(same), known.slice(same)];
+  const isSwapped = a === `${b[1]}${b[0]}${b.slice(2)}`;
+  return isSwapped || a.slice(1) === b.slice(1) || a.slice(1) === b || a === b.slice(1);
+}
