@@ -5,6 +5,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { parse } from "jsonc-parser";
 import { afterAll, beforeAll, expect, inject, it, onTestFinished } from "vitest";
 import { createTestHarness } from "wrangler";
@@ -73,4 +74,13 @@ it.for(GUIDES)("the first example of %s runs from that page alone", async (path)
   await expect
     .poll(async () => (await get("")).map((values) => values.join(" ")))
     .toEqual(expect.arrayContaining(getExpectedOutput([example])));
+});
+
+it("the README's Worker bundles only what it uses, which keeps its cold start short", async () => {
+  const [example] = parseExamples(readFileSync(join(ROOT, "README.md"), "utf8"));
+  await writeFile(join(installed.folder, "readme.ts"), example?.code ?? "");
+  const { code, packages } = await installed.bundle("readme.ts");
+  expect(packages).toContain("edge-kv-patterns");
+  expect(packages).not.toContain("@neondatabase/serverless");
+  expect(gzipSync(code).length / 1024).toBeLessThanOrEqual(240);
 });
