@@ -12,12 +12,7 @@ type Step = (name: string, work: () => Promise<unknown>) => Promise<unknown>;
 
 const survive: Step = (_, work) => work();
 let step = survive;
-let isMailDown = false;
-let openCalls = 0;
-let simulatedMs = 0;
 let testEnv: object = {};
-const emailed: string[] = [];
-const emailedAtMs: number[] = [];
 const errors: string[] = [];
 
 const openKv = (env: object) => realPatterns(env, { deadlineMs: 30_000 });
@@ -28,14 +23,7 @@ function inSteps<Target extends object>(target: Target): Target {
   const get =
     (_: object, method: string) =>
     (...args: unknown[]) =>
-      step(method, async () => {
-        openCalls += 1;
-        try {
-          return await Reflect.get<object, string>(target, method).apply(target, args);
-        } finally {
-          openCalls -= 1;
-        }
-      });
+      step(method, async () => Reflect.get<object, string>(target, method).apply(target, args));
   return new Proxy(Object.create(null), { get });
 }
 
@@ -49,28 +37,6 @@ function patterns(env: object) {
     request: inSteps(kv).request,
   };
 }
-
-const TICK_MS = 50;
-
-/** Waits in simulated time, which stands still during calls to a store. */
-export const scheduler = {
-  async wait(ms: number) {
-    const endsAtMs = simulatedMs + ms;
-    for (let leftMs = ms; leftMs > 0; leftMs -= TICK_MS) {
-      do await new Promise((resolve) => setTimeout(resolve, 1));
-      while (openCalls > 0);
-    }
-    simulatedMs = Math.max(simulatedMs, endsAtMs);
-  },
-};
-
-export const emailTicket = ({ userId }: { userId: string }) =>
-  step("email", async () => {
-    if (isMailDown || userId.startsWith("bounces")) throw new Error("The email was rejected.");
-    if (userId.startsWith("hangs")) await scheduler.wait(20_000);
-    emailed.push(userId);
-    emailedAtMs.push(simulatedMs);
-  });
 
 export const authenticate = ({ url }: Request) => ({ id: new URL(url).searchParams.get("user") });
 export const verifyGame = ({ url }: Request) =>
@@ -104,10 +70,8 @@ export function host(recipe: Recipe): ExportedHandler<object> {
           ({ total }) => total,
           ({ code }) => code,
         );
-    if (pathname === "/state")
-      return { ...(await openStore(env).list({ limit: 1_000 })), emailed, emailedAtMs, errors };
+    if (pathname === "/state") return { ...(await openStore(env).list({ limit: 1_000 })), errors };
     if (pathname === "/advance") return advanceClock(number("ms"));
-    isMailDown = searchParams.has("mailDown");
     if (searchParams.has("meanwhile")) {
       let pausedAfter: string | undefined;
       step = pauseAfter(number("steps"), async (name) => {
@@ -136,8 +100,7 @@ export function host(recipe: Recipe): ExportedHandler<object> {
 /** Starts a test with empty stores. The clock is not set back. */
 function reset(env: object): void {
   testEnv = { ...env, INSTANCE: `recipe-${crypto.randomUUID().slice(0, 8)}` };
-  [openCalls, simulatedMs] = [0, 0];
-  for (const list of [emailed, emailedAtMs, errors]) list.length = 0;
+  errors.length = 0;
 }
 
 function advanceClock(ms: number): void {

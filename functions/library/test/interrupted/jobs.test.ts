@@ -1,84 +1,10 @@
-/** The recipes for an outbox and for delayed jobs, as they stand on their pages, stopped after each step in turn. There is no Redis. */
+/** The recipe for delayed jobs, as it stands on its page, stopped after each step in turn. There is no Redis. */
 import { describe, expect, it } from "vitest";
 import { useRecipe } from "./use-recipe.ts";
 
 const MINUTE_MS = 60_000;
 const HOLD_MS = 10 * MINUTE_MS;
 const DAY_MS = 86_400_000;
-
-describe("Sell limited stock", () => {
-  const { post, state, values, cronAfter } = useRecipe("limited-stock.md");
-  const openSale = (stock: number) => post(`/set?key=stock&to=${stock}`);
-
-  it.for([
-    ["/buy?", ["batch", "batch", "email", "delete", 201]],
-    ["/buy?mailDown", ["batch", "batch", "email", "batch", 201]],
-    ["/cron?", ["list", "batch", "email", "delete", 200]],
-    ["/cron?mailDown", ["list", "batch", "email", "batch", 200]],
-  ] as const)("sells one ticket and emails it, wherever %s dies", async ([path, steps]) => {
-    await openSale(steps.length);
-    for (const [index, last] of steps.entries()) {
-      const user = `user-${index}`;
-      if (path.startsWith("/cron")) expect(await post(`/buy?user=${user}&mailDown`)).toBe(201);
-      expect(await post(`${path}&user=${user}&steps=${index + 1}`)).toBe(last);
-      expect(await post(`/buy?user=${user}`)).toBe(200);
-      await cronAfter(MINUTE_MS);
-      expect(await values("outbox:")).toEqual([]);
-      await cronAfter(2 * DAY_MS);
-      expect(await post(`/buy?user=${user}`)).toBe(200);
-      const isRepeated = last === "email" && !path.includes("mailDown");
-      expect((await state()).emailed.filter((to) => to === user)).toHaveLength(isRepeated ? 2 : 1);
-    }
-    expect(await values("order:")).toHaveLength(steps.length);
-    expect(await values("stock")).toEqual([0]);
-  });
-
-  it("emails with the next trigger if the Worker dies after the sale, but respects a claim", async () => {
-    await openSale(2);
-    await post("/buy?user=unclaimed&steps=1");
-    await post("/buy?user=claimed&steps=2");
-    await post("/cron");
-    expect((await state()).emailed).toEqual(["unclaimed"]);
-  });
-
-  it("sells and emails each ticket once, if a crowd clicks twice and triggers overlap", async () => {
-    await openSale(10);
-    const crowd = Array.from({ length: 40 }, (_, index) => `user-${index >> 1}`);
-    const statuses = await Promise.all(crowd.map((user) => post(`/buy?user=${user}&mailDown`)));
-    const buyers = crowd.filter((_, index) => statuses[index] === 201);
-    await Promise.all(buyers.map(() => post("/cron")));
-    expect(new Set(buyers).size).toBe(10);
-    expect((await state()).emailed.toSorted()).toEqual(buyers.toSorted());
-    expect(await values("stock")).toEqual([0]);
-  });
-
-  it("retries at most four emails a second", async () => {
-    await openSale(6);
-    for (let index = 0; index < 6; index += 1) await post(`/buy?user=user-${index}&mailDown`);
-    await post("/cron");
-    expect((await state()).emailedAtMs).toEqual([0, 250, 500, 750, 1_000, 1_250]);
-  });
-
-  it("moves on from emails that hang, but finishes them before the trigger ends", async () => {
-    await openSale(3);
-    for (const user of ["hangs-1", "hangs-2", "ann"]) await post(`/buy?user=${user}&mailDown`);
-    await post("/cron");
-    const { emailed, emailedAtMs } = await state();
-    expect([emailed, emailedAtMs[0]]).toEqual([["ann", "hangs-1", "hangs-2"], 4_500]);
-    expect(await values("outbox:")).toEqual([]);
-  });
-
-  it("reaches a row behind 50 stuck ones, with at most 20 emails per trigger", async () => {
-    await openSale(51);
-    await Promise.all(Array.from({ length: 50 }, (_, index) => post(`/buy?user=bounces-${index}`)));
-    await post("/buy?user=ann&mailDown");
-    for (const emailed of [[], [], ["ann"]]) {
-      await cronAfter(MINUTE_MS);
-      expect((await state()).emailed).toEqual(emailed);
-    }
-    expect(await values("outbox:")).toHaveLength(50);
-  });
-});
 
 describe("Run a job later", () => {
   const { post, state, values, cronAfter } = useRecipe("delayed-jobs.md");

@@ -48,8 +48,30 @@ export function consumers(handlers: Handlers<object>) {
   return realConsumers(handlers);
 }
 
-export const fetch = (url: string, init: RequestInit) =>
-  step("fetch", callTest("OUTSIDE", url, init));
+const timeouts = new WeakMap<object, AbortController>();
+
+/** Its timeouts end when the test says so, instead of after a real wait. */
+export const AbortSignal = {
+  timeout() {
+    const controller = new AbortController();
+    timeouts.set(controller.signal, controller);
+    return controller.signal;
+  },
+};
+
+/** A response with the header `Hangs` stands for a request that runs into its timeout. */
+export async function fetch(url: string, init: RequestInit) {
+  const response = await step("fetch", callTest("OUTSIDE", url, init));
+  if (response.headers.has("Hangs") && init.signal) timeouts.get(init.signal)?.abort();
+  init.signal?.throwIfAborted();
+  return response;
+}
+
+export async function emailTicket({ id, userId }: { id: string; userId: string }) {
+  const init = { method: "POST", headers: { key: id }, body: userId };
+  const { ok } = await fetch(`https://mail.example/${userId}`, init);
+  if (!ok) throw new Error("The email was rejected.");
+}
 
 export const authenticate = ({ headers }: Request) => ({ id: headers.get("User") });
 

@@ -33,9 +33,15 @@ export function useQueueRecipe(page: string, names: Names) {
     const [example] = parseExamples(readFileSync(join(ROOT, "docs/recipes", page), "utf8"));
     const source = `${example?.code.replace("export default", "const recipe =")}
       import { withTooling } from "../../../tooling/index.ts";
-      import { authenticate, fetch, sendReminder } from "./queue-host.ts";
-      app.post("/cron", (c) => recipe.scheduled({}, c.env).then(() => c.text("")));
-      export default withTooling(recipe, { patterns: [bloomSstable, lineStreams] });`.replace(
+      import { lineStreams as topics } from "../../../line-streams/index.ts";
+      import { AbortSignal, authenticate, emailTicket, fetch, sendReminder } from "./queue-host.ts";
+      export default withTooling({
+        async fetch(request, env, ctx) {
+          if (!request.url.endsWith("/cron")) return recipe.fetch(request, env, ctx);
+          await recipe.scheduled?.({}, env);
+          return new Response();
+        },
+      }, { patterns: [bloomSstable, topics] });`.replace(
       /"edge-kv-patterns(?:\/consumers)?"/g,
       '"./queue-host.ts"',
     );
@@ -114,16 +120,16 @@ export class RunningRecipe {
     await this.#runtime?.dispose();
   }
 
-  get #kv() {
+  get kv() {
     return createClient({ url: `${this.#origin}/_kv`, key: KEY, deadlineMs: 30_000 });
   }
 
   get store() {
-    return this.#kv.store(this.#names.store);
+    return this.kv.store(this.#names.store);
   }
 
   get topic() {
-    return this.#kv.topic(this.#names.topic);
+    return this.kv.topic(this.#names.topic);
   }
 
   async call(method: string, path: string, { body = "", user = "ann" } = {}) {
@@ -145,10 +151,18 @@ export class RunningRecipe {
     await this.start();
   }
 
-  /** Fires the cron trigger, and waits until every message that is due has been handled. */
+  /** Waits until the messages of all batches have left the store. */
+  async untilSent(): Promise<void> {
+    const path = { store: this.#names.store };
+    const stats = () => this.kv.request("GET /bloom-sstable/stores/{store}/stats", { path });
+    await expect.poll(async () => (await stats()).data?.outbox, RECOVERY).toEqual([]);
+  }
+
+  /** Fires the cron trigger if there is one, and waits until every message that is due has been handled. */
   async settle(): Promise<void> {
     expect(await this.call("POST", "/cron")).toMatchObject({ status: 200 });
     expect((await this.store.list({ prefix: "outbox:" })).items).toEqual([]);
+    await this.untilSent();
     await expect
       .poll(async () => (await this.topic.stats()).groups, RECOVERY)
       .toMatchObject([{ lag: 0, pending: 0 }]);

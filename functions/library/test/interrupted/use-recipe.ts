@@ -11,8 +11,6 @@ import { useStarted } from "../../../../local/testing/stores/use-test-stores.ts"
 
 type State = {
   items: { key: string; value: unknown }[];
-  emailed: string[];
-  emailedAtMs: number[];
   errors: string[];
 };
 
@@ -22,7 +20,7 @@ async function bundleRecipe(page: string): Promise<string> {
   const recipe = parseExamples(readFileSync(join(ROOT, "docs/recipes", page), "utf8"))[0]
     ?.code.replace('"edge-kv-patterns"', '"./host.ts"')
     .replace("export default", "const recipe =");
-  const source = `import { authenticate, emailTicket, host, log as console, scheduler, verifyGame } from "./host.ts";
+  const source = `import { authenticate, host, log as console, verifyGame } from "./host.ts";
     ${recipe}
     export default host(recipe);`;
   const { code } = await transform(source, { loader: "ts" });

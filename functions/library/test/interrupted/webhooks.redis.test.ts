@@ -23,7 +23,32 @@ async function register(
   return JSON.parse((await app.call("PUT", `/endpoints/${name}`, { body, user })).text);
 }
 
-const order = (app: RunningRecipe) => app.call("PUT", "/orders/17");
+const HOUR_MS = 3_600_000;
+
+const order = (app: RunningRecipe, { id = 17, user = "ann" } = {}) =>
+  app.call("PUT", `/orders/${id}`, { user });
+
+/** Waits until this many events, and no others, await a retry. Returns when each is due. */
+async function untilRetrying(app: RunningRecipe, count: number): Promise<number[]> {
+  await app.untilSent();
+  const read = async () => (await app.topic.group("sender").inFlight()).messages;
+  await expect.poll(async () => (await app.topic.stats()).groups).toMatchObject([{ lag: 0 }]);
+  await expect.poll(read).toMatchObject(Array(count).fill({ state: "retrying" }));
+  return (await read()).map(({ nextAttemptAt }) => nextAttemptAt ?? 0);
+}
+
+async function retryAll(app: RunningRecipe): Promise<void> {
+  const group = app.topic.group("sender");
+  for (const message of (await group.inFlight()).messages) await group.retryNow(message);
+}
+
+/** Ends the rest of Ann's endpoints, and makes their outage this old. */
+async function ageOutage(app: RunningRecipe, ms: number): Promise<void> {
+  const outage = { reason: "is unreachable", since: Date.now() - ms, restsUntil: 0 };
+  await app.kv
+    .store<object[]>("endpoints")
+    .update("ann", (all) => (all ?? []).map((one) => ({ ...one, outage })));
+}
 
 /** Verifies an endpoint's requests as its owner would, and returns their IDs. */
 const verifiedIds = (app: RunningRecipe, endpoint: Endpoint) =>
@@ -36,7 +61,7 @@ const verifiedIds = (app: RunningRecipe, endpoint: Endpoint) =>
       return headers["webhook-id"];
     });
 
-it.for(["store.get", "store.batch", "topic.sendAll", "store.delete"])(
+it.for(["store.get", "store.batch"])(
   "an order that crashes after %s and is retried reaches each of its customer's endpoints",
   async (step) => {
     const app = await start();
@@ -53,24 +78,15 @@ it.for(["store.get", "store.batch", "topic.sendAll", "store.delete"])(
   },
 );
 
-it.for([
-  ["store.get", 1],
-  ["fetch", 2],
-] as const)(
-  "a delivery that crashes after %s makes %i requests with one ID",
-  async ([step, count]) => {
-    const app = await start();
-    const crm = await register(app, "crm");
-    await app.crashAfter("store.batch", () => order(app));
-    await app.crashAfter(step, () => app.call("POST", "/cron"));
-    await app.settle();
-    const ids = verifiedIds(app, crm);
-    expect(ids).toEqual(Array(count).fill(ids[0]));
-    expect(new Set(app.received.map(({ headers }) => headers["webhook-timestamp"])).size).toBe(
-      count,
-    );
-  },
-);
+it("a delivery that crashes after its request is signed again, with the same ID", async () => {
+  const app = await start();
+  const crm = await register(app, "crm");
+  await app.crashAfter("fetch", () => order(app));
+  await app.settle();
+  const ids = verifiedIds(app, crm);
+  expect(ids).toEqual([ids[0], ids[0]]);
+  expect(new Set(app.received.map(({ headers }) => headers["webhook-timestamp"])).size).toBe(2);
+});
 
 it("a registration that crashes and is retried leaves one endpoint", async () => {
   const app = await start();
@@ -97,22 +113,64 @@ it("a 410 disables the endpoint despite a crash, and leaves a dead letter withou
   expect(verifiedIds(app, { ...crm, url })).toEqual([...new Set(verifiedIds(app, crm))]);
 });
 
-it.for([429, 307])(
-  "a %i waits for Retry-After, and is dropped with its endpoint",
-  async (status) => {
+it("endpoints that time out rest, so that they do not hold up a healthy one", async () => {
+  const app = await start();
+  const dead = ["a", "b", "c", "d", "e", "f"];
+  for (const user of [...dead, "ann"]) await register(app, "crm", { host: user, user });
+  const isHealthy = (url: string) => url.startsWith("https://ann.");
+  app.respond = (url) => new Response(null, { headers: isHealthy(url) ? {} : { Hangs: "1" } });
+  const startedAt = Date.now();
+  for (const id of [1, 2, 3]) for (const user of [...dead, "ann"]) await order(app, { id, user });
+  const dueAt = await untilRetrying(app, 3 * dead.length);
+  expect(Math.min(...dueAt)).toBeGreaterThanOrEqual(startedAt + 60_000);
+  expect(app.received.filter(({ url }) => isHealthy(url))).toHaveLength(3);
+  expect(app.received.filter(({ url }) => !isHealthy(url))).toHaveLength(dead.length);
+});
+
+it.for([
+  [429, "7200"],
+  [307, "Fri, 01 Jan 2100 00:00:00 GMT"],
+] as const)(
+  "a %i with Retry-After: %s rests the whole endpoint for an hour, whose events are dropped with it",
+  async ([status, retryAfter]) => {
     const app = await start();
     const crm = await register(app, "crm");
-    const headers = { "Retry-After": "7200", Location: "https://elsewhere.example/" };
+    const headers = { "Retry-After": retryAfter, Location: "https://elsewhere.example/" };
     app.respond = () => new Response(null, { status, headers });
-    await order(app);
-    const group = app.topic.group("sender");
-    await expect
-      .poll(async () => (await group.inFlight()).messages[0]?.nextAttemptAt)
-      .toBeGreaterThan(Date.now() + 7_000_000);
+    const startedAt = Date.now();
+    for (const id of [1, 2, 3]) await order(app, { id });
+    const dueAt = await untilRetrying(app, 3);
+    expect(Math.min(...dueAt)).toBeGreaterThanOrEqual(startedAt + HOUR_MS);
+    expect(Math.max(...dueAt)).toBeLessThan(Date.now() + 1.2 * HOUR_MS);
     await app.call("DELETE", "/endpoints/crm");
-    for await (const message of group.inFlight()) await group.retryNow(message);
+    await retryAll(app);
     await app.settle();
     expect(app.received.map(({ url }) => url)).toEqual([crm.url]);
+  },
+);
+
+it.for([
+  [410, HOUR_MS, 1, 3],
+  [503, 121 * HOUR_MS, 1, 3],
+  [204, 121 * HOUR_MS, 3, 0],
+] as const)(
+  "after a %i in an outage of %i ms, a backlog of three has made %i requests, and left %i dead letters",
+  async ([status, outageMs, requests, dead]) => {
+    const app = await start();
+    await register(app, "crm");
+    app.respond = () => new Response(null, { status: 503, headers: { "Retry-After": "3600" } });
+    for (const id of [1, 2, 3]) await order(app, { id });
+    await untilRetrying(app, 3);
+    app.received.length = 0;
+    app.respond = () => new Response(null, { status });
+    await ageOutage(app, outageMs);
+    await retryAll(app);
+    await app.settle();
+    expect(app.received).toHaveLength(requests);
+    expect((await app.topic.group("sender").deadLetters()).deadLetters).toHaveLength(dead);
+    expect(await app.kv.store("endpoints").get("ann")).toMatchObject([
+      dead > 0 ? { isGone: true } : { isGone: false, outage: null },
+    ]);
   },
 );
 
