@@ -32,6 +32,7 @@ export const EXHAUSTIVE_FILES: readonly string[] = [
   "functions/library/test/full-stores.test.ts",
   "functions/library/test/interrupted/checkout.redis.test.ts",
   "functions/library/test/interrupted/reschedule.redis.test.ts",
+  "functions/library/test/interrupted/tickets.redis.test.ts",
   "functions/library/test/interrupted/webhooks.redis.test.ts",
   "functions/library/test/outages/healthy-stores.redis.test.ts",
   "functions/library/test/outages/hiccups.redis.test.ts",
