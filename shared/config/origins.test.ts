@@ -1,4 +1,5 @@
 import { describe, it } from "vitest";
+import { spyOnLog } from "../../local/testing/spy-on-log.ts";
 import { isOriginAllowed } from "./origins.ts";
 
 const HERE = "http://127.0.0.1:8787/session-store/session";
@@ -12,6 +13,18 @@ describe("a list of origins", () => {
       expect(isOriginAllowed(origins, { origin: "https://app.example:444", url })).toBe(false);
       expect(isOriginAllowed(origins, { origin: "http://localhost:3000", url })).toBe(false);
     }
+  });
+
+  it("warns once of a wildcard, which matches nothing, and still allows the rest", ({ expect }) => {
+    const warn = spyOnLog("warn");
+    const wildcard = `https://*.${crypto.randomUUID()}.example`;
+    const allows = (origin: string) =>
+      isOriginAllowed([wildcard, "https://app.example"], { origin, url: DEPLOYED });
+    expect([wildcard.replace("*", "pr-1"), "https://app.example"].map(allows)).toEqual([
+      false,
+      true,
+    ]);
+    expect(warn.mock.calls.flat()).toEqual([expect.stringContaining(wildcard)]);
   });
 
   it.for([

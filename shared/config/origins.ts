@@ -6,6 +6,7 @@
  * loopback address, so it has no effect on a deployed Worker.
  */
 import { asRecord } from "../kernel/as-record.ts";
+import { warnOnce } from "../kernel/warnings.ts";
 
 export const LOCALHOST = "localhost";
 
@@ -15,11 +16,16 @@ export const LOCALHOST = "localhost";
  */
 const LOOPBACK_URL = /^https?:\/\/(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?(?:\/|$)/;
 
-/** Whether the list allows a page from `origin` to call `url`. */
+/** Whether the list allows a page from `origin` to call `url`. An entry with a wildcard matches no page, and is logged once. */
 export function isOriginAllowed(
   origins: readonly string[],
   { origin, url }: { readonly origin: string; readonly url: string },
 ): boolean {
+  for (const wildcard of origins.filter((entry) => entry.includes("*"))) {
+    warnOnce(
+      `The allowed origin "${wildcard}" matches no page, because wildcards are not supported there. List each origin in full, like https://host.`,
+    );
+  }
   if (origins.includes(origin)) return true;
   return origins.includes(LOCALHOST) && LOOPBACK_URL.test(origin) && LOOPBACK_URL.test(url);
 }
