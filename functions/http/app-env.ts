@@ -17,6 +17,8 @@ export interface AppVariables {
   draining?: Promise<unknown>;
   /** The caller, if the host app identifies it (`mountable-routes.ts`). Otherwise the API key identifies the caller. */
   caller?: Authentication;
+  /** The headers of the host app's request, which identify it even if the mounted routes got a copy. */
+  hostHeaders?: Headers | undefined;
   /** Set only for handlers that run after `validationMiddleware`. */
   call: Call;
   /** Whether this is a CORS preflight for an endpoint that is authenticated by a cookie. */

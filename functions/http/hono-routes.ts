@@ -128,7 +128,7 @@ class HttpCall implements IncomingCall {
   }
 
   get requestHeaders(): Headers {
-    return this.#c.req.raw.headers;
+    return this.#c.get("hostHeaders") ?? this.#c.req.raw.headers;
   }
 
   header(name: string): string | undefined {

@@ -25,6 +25,7 @@ interface HostRequest {
   /** The path without the mount prefix. */
   readonly path: string;
   readonly caller: Authentication | undefined;
+  readonly headers: Headers;
 }
 
 interface PatternParts {
@@ -55,8 +56,9 @@ export function createMountableApp(
   const hostRequests = new WeakMap<Request, HostRequest>();
   const app = baseApp(depsFor, (request) => hostRequests.get(request)?.path)
     .use(async (c, next) => {
-      const authentication = hostRequests.get(c.req.raw)?.caller;
-      if (authentication !== undefined) c.set("caller", authentication);
+      const host = hostRequests.get(c.req.raw);
+      if (host?.caller !== undefined) c.set("caller", host.caller);
+      c.set("hostHeaders", host?.headers);
       await next();
     })
     .route("/", routes);
@@ -67,6 +69,7 @@ export function createMountableApp(
     hostRequests.set(request, {
       path: path.startsWith("/") ? path : `/${path}`,
       caller: authentication,
+      headers: c.req.raw.headers,
     });
     const reply = await app.fetch(request, honoEnv(c), getExecutionContext(c));
     preserveHeaders(c);

@@ -29,6 +29,7 @@ import {
 } from "../cookie.ts";
 import { readSession } from "../read.ts";
 import { endSessions } from "../revoke.ts";
+import type { GuardedTenant } from "./guarded-tenants.ts";
 
 const sharedName = ({ isSecure }: CookieContext) => (isSecure ? "__Secure-sid" : "domain-sid");
 
@@ -81,16 +82,13 @@ export function ofTenants(cookies: RequestCookies, tenants: readonly string[]): 
   };
 }
 
-/** Whether the option `tenant` admits a cookie, given its result. Null admits none, and undefined admits all. */
-export function isAdmitted(cookie: SessionCookie, tenant: string | null | undefined): boolean {
+/** Whether the option `tenant` admits a cookie, given its result. */
+export function isAdmitted(cookie: Pick<SessionCookie, "tenant">, tenant: GuardedTenant): boolean {
   return tenant === undefined || fromStoredTenant(cookie.tenant) === tenant;
 }
 
 /** Drops the cookies that the option `tenant` does not admit, so that their sessions are neither read nor ended. */
-export function onlyAdmitted(
-  cookies: RequestCookies,
-  tenant: string | null | undefined,
-): RequestCookies {
+export function onlyAdmitted(cookies: RequestCookies, tenant: GuardedTenant): RequestCookies {
   const admitted = cookies.candidates.filter(({ cookie }) => isAdmitted(cookie, tenant));
   // Migrating a cookie would overwrite or delete the other tenant's.
   const mayMigrate = admitted.length === cookies.candidates.length;

@@ -15,7 +15,7 @@ import {
   readCookies,
   tenantOfCookies,
 } from "./domain-cookie.ts";
-import { guardedTenants } from "./guarded-tenants.ts";
+import { admittedTenant, inheritedTenant } from "./guarded-tenants.ts";
 import { reject } from "./problems.ts";
 
 export const SESSION_COOKIE = cookieCredential(({ candidates }) => candidates.length > 0);
@@ -29,7 +29,10 @@ function cookieCredential(isEnough: (cookies: RequestCookies) => boolean): Crede
   return {
     scheme: "sessionCookie",
     admit(request, tenant) {
-      const guarded = request.requestHeaders && guardedTenants.get(request.requestHeaders);
+      const guarded = admittedTenant({
+        tenant: inheritedTenant(request.requestHeaders),
+        req: request,
+      });
       const presented = onlyAdmitted(presentedCookies(request), guarded);
       const rejection = checkOrigin(request);
       if (rejection !== null) return rejection;

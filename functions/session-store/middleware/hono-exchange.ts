@@ -3,7 +3,7 @@ import { isolateWide, type SharedKey } from "../../../shared/kernel/isolate-wide
 import { getExecutionContext } from "../../http/hono/execution-context.ts";
 import { preserveHeaders, writableHeaders } from "../../http/hono/response-headers.ts";
 import { isAdmitted } from "../http/domain-cookie.ts";
-import { guardedTenants } from "../http/guarded-tenants.ts";
+import { type GuardedTenant, inheritedTenant } from "../http/guarded-tenants.ts";
 import type { Exchange } from "./exchange.ts";
 import { openSession } from "./request-session.ts";
 import { onSessionEvent } from "./session-events.ts";
@@ -17,7 +17,7 @@ interface HonoExchange extends Exchange {
    * Shows the session to the routes only if `tenant` admits it. A hidden session remains the request's, so that the
    * `session()` that read it still saves it, and a sign-in replaces it.
    */
-  showIfAdmitted(): void;
+  showIfAdmitted(tenant: GuardedTenant): void;
 }
 
 /** The state of each request. Earlier versions use the same keys, and may serve the same request. */
@@ -82,11 +82,11 @@ export function honoExchange(c: Context): HonoExchange {
       deadlines.set(c, value);
     },
     get tenant() {
-      return tenants.get(c);
+      const tenant = tenants.get(c);
+      return tenant === undefined ? inheritedTenant(c.req.raw.headers) : tenant;
     },
     set tenant(value) {
       tenants.set(c, value);
-      guardedTenants.set(c.req.raw.headers, value);
     },
     get createdCookie() {
       return createdCookies.get(c);
@@ -101,9 +101,9 @@ export function honoExchange(c: Context): HonoExchange {
       returnedRoutes.set(c, value);
     },
     requireSession: () => void required.set(c, true),
-    showIfAdmitted() {
+    showIfAdmitted(tenant) {
       if (!exchange.session) return;
-      if (isAdmitted(exchange.session.cookie, exchange.tenant)) showSession();
+      if (isAdmitted(exchange.session.cookie, tenant)) showSession();
       else c.set("session", undefined);
     },
     writableHeaders: () => writableHeaders(c),

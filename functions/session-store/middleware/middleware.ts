@@ -9,9 +9,12 @@ import type { AnyEnv } from "../../http/hono/callbacks.ts";
 import { checkCallbacks } from "../../http/hono/callbacks.ts";
 import { tenantLookup } from "../../http/tenant-option.ts";
 import type { SessionAccess } from "../context.ts";
+import { admittedTenant } from "../http/guarded-tenants.ts";
 import { withRenewal } from "../http/renewal.ts";
 import type { CurrentSession } from "./current-session.ts";
 import { checkDeadline, contextFromEnv } from "./env-context.ts";
+import { guardRequest } from "./guard-request.ts";
+import { logHiddenSignIn } from "./hidden-sign-in.ts";
 import { honoExchange } from "./hono-exchange.ts";
 import { preventCaching } from "./request-session.ts";
 import { admitRequest, rejectBeforeRoute, serveSession } from "./serve-session.ts";
@@ -56,9 +59,13 @@ export interface SessionOptions<E extends SessionEnv> {
    * Returns the tenant that this request is for. **Without it, the sessions of all tenants are admitted.** With it,
    * another tenant's cookie counts as no session, and stays valid until a sign-in replaces it.
    *
-   * Sign-ins, guests and an inner `session()` inherit the tenant, unless they name their own. `withSession`,
-   * `withVisitor` and `rateLimit` do not. If the result is missing or is not a valid name, nobody is admitted, and a
-   * sign-in gets 400 `bad_name`. If the function throws, the route does not run.
+   * Sign-ins, guests, mounted routes and an inner `session()`, `withSession` or `withVisitor` inherit the tenant, unless
+   * they name their own. `rateLimit` does not. An app behind `mount()` admits no other tenant either, but its sign-ins
+   * inherit nothing, so it needs this option too. If the result is missing or is not a valid name, nobody is admitted,
+   * and a sign-in gets 400 `bad_name`. If the function throws, the route does not run.
+   *
+   * If the request has another tenant's cookie, `c.req.raw` becomes a copy with the header `Kv-Guarded-Tenant`, and
+   * takes over the body. Pass that copy on, with its headers.
    *
    * @example
    * app.use(session({ tenant: (c) => findTenant(new URL(c.req.url).hostname) }));
@@ -209,6 +216,7 @@ export function session<E extends SessionEnv>(
       session: exchange.session,
       source: exchange.source,
       tenant: exchange.tenant,
+      admitted: admittedTenant(exchange),
       createdCookie: exchange.createdCookie,
     };
     const hasTenant = findTenant !== undefined || outer.tenant !== undefined;
@@ -226,18 +234,25 @@ export function session<E extends SessionEnv>(
     };
     if (admitRequest(exchange, options)) {
       if (hasTenant) {
-        // An inherited tenant is set again, because a middleware such as `bodyLimit` may have replaced the request.
+        // An inherited tenant is stored too, because a middleware such as `bodyLimit` may replace the request.
         exchange.tenant = findTenant ? await findTenant(c) : outer.tenant;
-        exchange.showIfAdmitted();
+        exchange.showIfAdmitted(exchange.tenant);
       }
       exchange.source = source;
       // An outer `session()` with the same stores has already read the session, and will store it.
       const isRead = outer.session && outer.source === source;
       const getAccess = () => (access ? access(c) : contextFromEnv(exchange));
-      await withRenewal(c.req.raw.headers, options.renew, async (renew) => {
+      const serve = async (renew: boolean) => {
         if (isRead) await runRoute();
         else await serveSession(exchange, getAccess, runRoute, { renew });
-      });
+      };
+      const serveGuarded = async (renew: boolean) => {
+        const tenants = { own: exchange.tenant, outer: outer.tenant };
+        // The guard may replace the request with a copy, which needs the decision too.
+        await guardRequest(c.req, tenants, () => withRenewal(c.req.raw.headers, renew, serve));
+        logHiddenSignIn(exchange);
+      };
+      await withRenewal(c.req.raw.headers, options.renew, hasTenant ? serveGuarded : serve);
     }
     preventCaching(exchange);
     if (findTenant) exchange.tenant = outer.tenant;
@@ -246,6 +261,6 @@ export function session<E extends SessionEnv>(
     if (outer.source === source && exchange.createdCookie !== outer.createdCookie) return;
     if (outer.source !== source) exchange.setSession(outer.session);
     exchange.source = outer.source;
-    if (hasTenant) exchange.showIfAdmitted();
+    if (hasTenant) exchange.showIfAdmitted(outer.admitted);
   };
 }

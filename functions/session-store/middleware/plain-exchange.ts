@@ -4,6 +4,7 @@
  * cookie store if there is one, where the rest of the request can see it.
  */
 import { keepAlive } from "../../runtime/wait-until.ts";
+import { inheritedTenant } from "../http/guarded-tenants.ts";
 import { type CookieStore, readFromStore, withStoredCookie, writeToStore } from "./cookie-store.ts";
 import type { CurrentSession } from "./current-session.ts";
 import type { Exchange } from "./exchange.ts";
@@ -37,6 +38,7 @@ export function plainExchange(
   const exchange: PlainExchange = {
     req: { method, url, header },
     env,
+    tenant: inheritedTenant(headers),
     registrations: [],
     executionCtx: { waitUntil: (work) => void exchange.registrations.push(keepAlive(work)) },
     res: new Response(null),

@@ -16,6 +16,7 @@ import {
   type RequestCookies,
   tenantOfCookies,
 } from "../http/domain-cookie.ts";
+import { admittedTenant } from "../http/guarded-tenants.ts";
 import {
   problemResponse,
   type RejectionCode,
@@ -67,7 +68,7 @@ export async function serveSession(
   { renew }: Pick<ReadAccess, "renew">,
 ): Promise<void> {
   const access = getAccess();
-  const cookies = onlyAdmitted(presentedCookies(exchange, access), exchange.tenant);
+  const cookies = onlyAdmitted(presentedCookies(exchange, access), admittedTenant(exchange));
   const tenant = tenantOfCookies(cookies);
   const found = await catchStoreFailure({ action: "reading a session", tenant }, () =>
     loadSession(exchange, { ...ignoreBackgroundFailures(access, tenant), renew }, cookies),

@@ -16,6 +16,7 @@ import {
   onlyAdmitted,
   type RequestCookies,
 } from "../http/domain-cookie.ts";
+import { admittedTenant } from "../http/guarded-tenants.ts";
 import { rejectionError, withFailureResponse } from "../http/middleware-problems.ts";
 import { readSession } from "../read.ts";
 import { cookieLifetimeMs, type Session } from "../record.ts";
@@ -24,6 +25,7 @@ import { visibleTenants } from "../tenants.ts";
 import { CurrentSession } from "./current-session.ts";
 import { contextFromEnv } from "./env-context.ts";
 import type { Exchange } from "./exchange.ts";
+import { noteSignInWithoutTenant } from "./hidden-sign-in.ts";
 import { honoExchange } from "./hono-exchange.ts";
 import { logIfCookieIsLate } from "./late-changes.ts";
 import {
@@ -133,9 +135,13 @@ export async function trySignIn(
   const operationInfo = { operation: "session-store.middleware-sign-in", tenant, trips: 1 };
   const create = () =>
     traced(operationInfo.operation, () => startSession(exchange, getAccess, options, adopt));
-  return await withFailureResponse({ action: "a sign-in", tenant }, () =>
+  const result = await withFailureResponse({ action: "a sign-in", tenant }, () =>
     runMonitored(exchange, operationInfo, create),
   );
+  const lacksTenant =
+    args.length === 1 && args[0].tenant === undefined && exchange.tenant === undefined;
+  if (lacksTenant && result.kind === "created") noteSignInWithoutTenant(exchange, result.publicId);
+  return result;
 }
 
 const FOREIGN_ADOPTION =
@@ -197,7 +203,8 @@ async function settleCookies(
   cookies: RequestCookies,
   tenant: string,
 ): Promise<{ replaces: SessionCookie | null; isForeign: boolean; spared: SessionCookie[] }> {
-  const hasOption = exchange.tenant !== undefined;
+  const admitted = admittedTenant(exchange);
+  const hasOption = admitted !== undefined;
   // Without the option `tenant`, both `main` and `app` own the legacy sessions.
   const own = hasOption
     ? onlyAdmitted(cookies, tenant)
@@ -212,7 +219,7 @@ async function settleCookies(
       ? { ...own, ignored: [...own.ignored, ...foreign] }
       : { ...cookies, ignored: own.ignored },
   );
-  const spared = onlyAdmitted(cookies, exchange.tenant).ignored.filter(
+  const spared = onlyAdmitted(cookies, admitted).ignored.filter(
     (cookie) => !own.ignored.includes(cookie) && cookie.publicId !== replaces?.publicId,
   );
   return { replaces, isForeign: replaces !== null && foreign.includes(replaces), spared };

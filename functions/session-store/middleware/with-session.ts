@@ -6,10 +6,12 @@
 import { checkOptions } from "../../../shared/client/methods/unknown-options.ts";
 import { tenantLookup } from "../../http/tenant-option.ts";
 import { assertEnv } from "../../runtime/assert-env.ts";
+import { withGuardedTenant } from "../http/guarded-tenants.ts";
 import { shouldRenew, withRenewal } from "../http/renewal.ts";
 import { assertCookieStore, type CookieStore, parseSetCookie } from "./cookie-store.ts";
 import type { CurrentSession } from "./current-session.ts";
 import { checkDeadline, contextFromEnv } from "./env-context.ts";
+import { logHiddenSignIn } from "./hidden-sign-in.ts";
 import { inferRequest } from "./infer-request.ts";
 import { type PlainExchange, plainExchange } from "./plain-exchange.ts";
 import {
@@ -46,8 +48,12 @@ export interface WithSessionOptions {
   readonly renew?: boolean | undefined;
   /**
    * Returns the tenant that this request is for, as in `session()`. **Without it, the sessions of all tenants are
-   * admitted.** The handler's sign-ins inherit it, but each call of `withSession` and `withVisitor` needs its own, even
-   * behind another. If the function throws, so does the call, and the handler does not run.
+   * admitted,** unless an outer `session()` or `withSession` has one. The handler's sign-ins inherit it. If the
+   * function throws, so does the call, and the handler does not run.
+   *
+   * Until its handler returns, `withSession` also guards whatever gets the same request object, such as a Hono app.
+   * **It cannot guard a copy,** which `mount()`, `bodyLimit` and some frameworks make, so code behind those needs its own
+   * `tenant`. Calls of `withVisitor` are independent of each other, so pass it to each.
    */
   readonly tenant?:
     | (() => string | null | undefined | Promise<string | null | undefined>)
@@ -96,9 +102,12 @@ export async function withSession(
   const { cookies } = options;
   if (cookies !== undefined) assertCookieStore(cookies);
   const exchange = plainExchange(request, env, cookies);
+  const guarded = (visitor: Visitor) =>
+    withGuardedTenant(request.headers, exchange.tenant, () => handler(visitor));
   const thrown = await withRenewal(request.headers, options.renew, (renew) =>
-    serveVisitor(exchange, handler, { ...options, renew, tenant }),
+    serveVisitor(exchange, guarded, { ...options, renew, tenant }),
   );
+  logHiddenSignIn(exchange);
   preventCaching(exchange);
   if (thrown?.kind === "error") {
     if (hasNewCookie(exchange)) console.error(COOKIE_NOT_SENT);

@@ -1,12 +1,14 @@
+import { Hono } from "hono";
 import { beforeAll, describe, it } from "vitest";
 import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import { withStoreClock } from "../../../local/testing/stores/store-clock.ts";
 import { countCommands, countRoundTrips } from "../../../local/testing/stores/store-costs.ts";
 import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
+import { session } from "../index.ts";
 import { SESSION_POLICY, SESSIONS_MAX } from "../lifetime-policy.ts";
 import { createCalls, nextCookie } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
-import { ownApp } from "./own-app.ts";
+import { ORIGIN, ownApp } from "./own-app.ts";
 
 const { redis, direct } = useTestStores("redis");
 let fixture: Fixture;
@@ -80,6 +82,20 @@ describe("one round trip is enough for", () => {
     const signIn = () => send("POST /behind-session", { body: { userId: "ann" } });
     await signIn();
     expect(await trips(signIn)).toBe(1);
+  });
+
+  it("a read behind a tenant's guard, and none for another tenant's cookie", async ({ expect }) => {
+    ignoreStalls({ aheadMs: 30_000 });
+    const { env, signedIn } = ownApp(redis);
+    const app = new Hono()
+      .use(session({ tenant: () => "south", optional: true }))
+      .get("/", session(), (c) => c.text(""));
+    const visit = async (tenant: string) => {
+      const headers = { Cookie: await signedIn({ userId: "ann", tenant }) };
+      return await trips(async () => await app.request(ORIGIN, { headers }, env));
+    };
+    await visit("south");
+    expect([await visit("south"), await visit("north")]).toEqual([1, 0]);
   });
 
   for (const [name, call] of Object.entries(BACKEND_CALLS)) {
