@@ -50,6 +50,13 @@ const leaderboard: Story = async (kv, name) => {
   await refused(all(board.top({ window: "daily" })), { code: "no_such_window" });
   await refused(board.rank(""), { code: "bad_path" });
   await refused(kv.leaderboard(name, BOARD).top(), { code: "board_differs" });
+  expect(await board.setMetadata("bo", { nickname: "Bo" })).toEqual({ applied: true });
+  expect(await board.setMetadata("cy", null)).toEqual({ applied: false });
+  await refused(board.setMetadata("bo", undefined), { code: "bad_body" });
+  expect((await board.among(["bo"])).entries).toMatchObject([{ metadata: { nickname: "Bo" } }]);
+  expect(await kv.leaderboards({ prefix: name })).toMatchObject({ leaderboards: [{ name }] });
+  expect(await board.destroy()).toBeUndefined();
+  await refused(kv.leaderboard(name).setMetadata("bo", 1), { code: "no_such_board" });
 };
 
 const schoolBoard: Story = async (kv, name) => {
@@ -168,6 +175,11 @@ const topic: Story = async (kv, name) => {
   });
   expect(await mails.resume()).toEqual({ paused: false });
   await refused(kv.topic(name).send("x".repeat(5 * 1024 * 1024)), { code: "too_large" });
+  expect(await mails.destroy()).toBeUndefined();
+  expect(await kv.topics({ prefix: name })).toMatchObject({ topics: [{ name }], cursor: null });
+  await refused(kv.topics({ limit: 1_001 }), { code: "bad_query" });
+  expect(await orders.destroy()).toBeUndefined();
+  await refused(kv.topic(name).stats(), { code: "no_such_topic" });
 };
 
 const sessions: Story = async (kv, userId) => {

@@ -20,6 +20,9 @@ describe("the stores that an app needs", () => {
     [[from("upstash-ratelimit")], ["redis"]],
     [["await import('edge-kv-patterns/leaderboard')"], ["redis"]],
     [[ALL_TEN, 'patterns(c.env)\n  .topic<Order>("orders")'], ["redis"]],
+    [[ALL_TEN, "kv.topics()"], ["redis"]],
+    [[ALL_TEN, "patterns(env).leaderboards()"], ["redis"]],
+    [[ALL_TEN, "forum.topics(); game.leaderboards()"], []],
     [[ALL_TEN, 'kv.request("GET /leaderboard/boards")'], ["redis"]],
     [[from("cache-aside"), 'kv.cached("a", () => order.items.length)'], ["redis"]],
     [

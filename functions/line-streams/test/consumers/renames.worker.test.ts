@@ -168,9 +168,7 @@ describe("the manual's steps", () => {
     await until(() => isDrained(old));
 
     await deploy(old, { renamed });
-    await kv.request("DELETE /line-streams/topics/{topic}/groups/{group}", {
-      path: { topic: old.name, group: "g" },
-    });
+    await old.topic.group("g").destroy();
     await makeDelayedDue(old, "renamed");
     await until(() => handled.length === 6);
     expect(handled.sort()).toEqual(["before", "both", "both", "failed", "later", "retried"]);
@@ -185,7 +183,7 @@ describe("the manual's steps", () => {
     await until(async () => (await old.topic.stats()).delayed === 0 && (await isDrained(old)));
     await deploy(old);
     await runOut(old);
-    await kv.request("DELETE /line-streams/topics/{topic}", { path: { topic: old.name } });
+    await old.topic.destroy();
     await until(() => isDrained(renamed));
     expect([old.payloads(), renamed.payloads(), warningsOf(old)]).toEqual([["later"], ["new"], []]);
     await expect(old.topic.stats()).rejects.toMatchObject({ code: "no_such_topic" });

@@ -14,7 +14,6 @@ import { type PageOptions, type Pages, paginate } from "../../methods/pages.ts";
 import { type ConsumeOptions, consume } from "./consume.ts";
 import { GROUP, type ManageGroupApi, manageGroup } from "./manage-topic.ts";
 import type { Message } from "./message-source.ts";
-import type { Time } from "./outgoing-message.ts";
 import type { Work } from "./poll-loop.ts";
 import { groupDispatcher } from "./topic-definition.ts";
 
@@ -61,7 +60,8 @@ export interface Group<Payload = unknown> extends Callable<ManageGroupApi<Payloa
 
 export interface GroupDefinition extends Definition {
   /** Where a new group starts: `earliest` (the default), `latest`, after a message id, or at a time (a `Date`, ISO 8601 or Unix milliseconds). */
-  from?: Time | undefined;
+  // biome-ignore lint/style/noRestrictedGlobals: a type, which does not read the clock
+  from?: Date | string | number | undefined;
   /** How long a consumer has to acknowledge a message before it is redelivered. Default: 30 s. */
   visibilityMs?: number | undefined;
   /** After this many deliveries without an acknowledgement, a message becomes a dead letter. Default: 10. */

@@ -1,0 +1,144 @@
+/** Compiles programs with and without `Register` against the installed package. */
+import { symlink, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { ROOT } from "../../command-support/install-location.ts";
+import { type InstalledPackage, installPackage } from "./installed-package.ts";
+
+const IMPORTS = `import { type Kv, type Leaderboard, type LeaderboardEntry, type Register, type Store, patternsOf } from "edge-kv-patterns";
+import { createClient } from "edge-kv-patterns/client";
+import { type ConsumedMessage, consumers } from "edge-kv-patterns/consumers";
+import { leaderboard } from "edge-kv-patterns/leaderboard";
+import { lineStreams } from "edge-kv-patterns/line-streams";
+import type { CurrentSession, SignIn } from "edge-kv-patterns/session-store";
+import { createTestApp } from "edge-kv-patterns/testing";
+declare const kv: Kv, db: Store, session: CurrentSession, name: string;
+const client = createClient({ url: "https://kv.example" });
+const app = createTestApp();
+`;
+
+const DECLARATION = `import type {} from "edge-kv-patterns";
+declare module "edge-kv-patterns" {
+  interface Register {
+    topics: { orders: { id: string; cents: number }; digests: { dueAt: Date }; [name: \`inbox:\${string}\`]: string };
+    leaderboards: { arena: { nickname: string } };
+    session: { theme: "light" | "dark"; seenAt: Date };
+  }
+}`;
+
+/** With `declaration`, the compiler must be able to name the type of each export. */
+const VALID = `
+export const some = patternsOf(leaderboard, lineStreams);
+export const orders = some({}).topic("orders");
+export const arena = client.leaderboard("arena");
+export const { topic, leaderboard: board } = kv;
+export const { batch } = db;
+export const { get } = session;
+export const { drain } = app;
+orders.send({ id: "1", cents: 5 });
+kv.topic(name).send(Symbol.name);
+kv.topic<number>("undeclared").send(1);
+db.batch([], { send: [{ topic: "orders", payload: { id: "1", cents: 5 } }, { topic: \`inbox:\${name}\`, payload: "Hi" }] });
+db.batch([], { send: [1, 2].map((cents) => ({ topic: "orders", payload: { id: "1", cents } })) });
+db.batch([], { send: [{ topic: name, payload: 1 }] });
+export const entries: Promise<LeaderboardEntry[]> = arena.top().then((page) => page.entries);
+arena.setMetadata("ann", { nickname: "Ann" });
+session.set("seenAt", new Date());
+session.set(name, 1);
+app.signIn({ userId: "ann", data: { theme: "dark" } });
+export const StreamMonitor = consumers({ orders: { retentionMs: 1, mails: ({ payload }: ConsumedMessage) => payload } });
+`;
+
+const INFERRED = `
+consumers<{ FROM: string }>({
+  orders: { partitions: 1, mails: ({ payload }, env) => env.FROM + payload.id },
+  digests: { mails: { handle: ({ payload }) => Date.parse(payload.dueAt), onDeadLetter: ({ payload }) => payload.dueAt.trim() } },
+});
+kv.topic(\`inbox:\${name}\`).group("push").consume(({ payload }) => payload.trim());
+arena.top().then(({ entries }) => entries[0]?.metadata?.nickname.trim());
+session.get("seenAt") satisfies string | undefined;
+app.tenant("org:1").drain("orders").then(([letter]) => letter?.payload.cents.toFixed());
+export const enqueue = <Name extends keyof Register["topics"]>(topic: Name, payload: Register["topics"][Name]) =>
+  kv.topic(topic).send(payload);
+`;
+
+const FAKES = `
+declare const fake: Omit<Leaderboard, "destroy" | "setMetadata">;
+({ leaderboard: () => fake }) satisfies Pick<Kv, "leaderboard" | "leaderboards">;
+({ get: (field: string): unknown => field, set(_field: string, _value: unknown) {} }) satisfies Pick<CurrentSession, "get" | "set">;
+({ batch: async (_operations, options) => ({ version: options?.idempotencyKey ?? "" }) }) satisfies Pick<Store, "batch">;
+`;
+
+/** Each compiles only without `Register`. With it, the first two lines of its error name the culprit. */
+const MISTAKES = [
+  ["ordres", `kv.topic("ordres");`],
+  ["ordres", `client.topic("ordres");`],
+  ["ordres", `app.drain("ordres");`],
+  ["ordres", "consumers({ ordres: { mails() {} } });"],
+  ["ordres", `db.batch([], { send: [{ topic: "ordres", payload: { id: "1", cents: 5 } }] });`],
+  ["cents", `kv.topic("orders").send({ id: "1" });`],
+  ["cents", `db.batch([], { send: [{ topic: "orders", payload: { id: "1" } }] });`],
+  [
+    "number",
+    `db.batch([], { send: [{ topic: "orders", payload: { id: "1", cents: 5 } }, { topic: "inbox:ann", payload: 1 }] });`,
+  ],
+  [
+    "email",
+    "consumers({ orders: { mails(_: ConsumedMessage<{ id: string; email: string }>) {} } });",
+  ],
+  [
+    "email",
+    "consumers({ orders: { mails: { handle(_: ConsumedMessage<{ id: string; cents: number; email: string }>) {} } } });",
+  ],
+  ["Date", "consumers({ digests: { mails(_: ConsumedMessage<{ dueAt: Date }>) {} } });"],
+  ["areno", `kv.leaderboard("areno");`],
+  ["nick", `kv.leaderboard("arena").submit("ann", 1, { metadata: { nick: "Ann" } });`],
+  ["nickname", `kv.leaderboard("arena").setMetadata("ann", {});`],
+  ["them", `session.get("them");`],
+  ["them", `session.unset("them");`],
+  ["blue", `session.set("theme", "blue");`],
+  ["blue", `({ userId: "ann", data: { theme: "blue" } }) satisfies SignIn;`],
+  ["blue", `app.signIn({ userId: "ann", data: { theme: "blue" } });`],
+] as const;
+const MISTAKEN = MISTAKES.map(([, code]) => code).join("\n");
+
+let installed: InstalledPackage;
+
+beforeAll(async () => {
+  installed = await installPackage(join(import.meta.dirname, "manual"));
+  const wrangler = join("node_modules", "wrangler");
+  await symlink(join(ROOT, wrangler), join(installed.folder, wrangler));
+});
+afterAll(() => installed?.remove());
+
+async function compile(register: string, program: string, options: object = {}) {
+  await writeFile(join(installed.folder, "register.ts"), register);
+  await writeFile(join(installed.folder, "program.ts"), program);
+  return await installed.typeFaults("bundler", { skipLibCheck: true, ...options });
+}
+
+it.for([false, true])("infers the declared types, with declaration: %s", async (declaration) => {
+  expect(await compile(DECLARATION, IMPORTS + VALID + INFERRED, { declaration })).toBe("");
+});
+
+it("checks no name, and accepts the fakes of earlier releases, without Register", async () => {
+  expect(await compile("", IMPORTS + VALID + FAKES + MISTAKEN, { declaration: true })).toBe("");
+});
+
+it("rejects each mistake, and names the culprit in the error's first two lines", async () => {
+  const output = await compile(DECLARATION, IMPORTS + MISTAKEN);
+  const firstLine = IMPORTS.split("\n").length;
+  const errors = [...output.matchAll(/^program\.ts\((\d+),.*(?:\n .*)?/gm)];
+  expect(errors.map(([text, line]) => [Number(line), text])).toEqual(
+    MISTAKES.map(([culprit], index) => [firstLine + index, expect.stringContaining(culprit)]),
+  );
+});
+
+it("types a script that imports only the client, and has no types of Workers", async () => {
+  const script = `import { createClient } from "edge-kv-patterns/client";
+    createClient({ url: "https://kv.example" }).topic("ordres");`;
+  const output = await compile(DECLARATION, script, { types: [], lib: ["es2023", "dom"] });
+  expect(output.match(/^(?:program|register)\.ts.*/gm)).toEqual([
+    expect.stringContaining("ordres"),
+  ]);
+});
