@@ -96,7 +96,7 @@ it.for([
   expect(await run("inspect", neighbor)).toEqual(EVERYTHING);
 });
 
-it("throws an error that `kv.request` only returns", async () => {
+it("throws if a step fails", async () => {
   expect(await run("deleteWithoutTopics", "ann")).toContain("KvError: not_configured");
 });
 

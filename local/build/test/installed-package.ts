@@ -37,6 +37,7 @@ export interface InstalledPackage {
   readonly typeFaults: (
     moduleResolution: "bundler" | "nodenext",
     options?: object,
+    include?: readonly string[],
   ) => Promise<string>;
   /** Bundles a file as `wrangler deploy` does, and caches the result. */
   readonly bundle: (file: string) => Promise<Bundle>;
@@ -60,7 +61,7 @@ export async function installPackage(app: string): Promise<InstalledPackage> {
   const bundles = new Map<string, Promise<Bundle>>();
   return {
     folder,
-    typeFaults: (moduleResolution, options) => typeFaults(folder, moduleResolution, options),
+    typeFaults: (...args) => typeFaults(folder, ...args),
     bundle: (file) => {
       const made = bundles.get(file) ?? bundle(folder, file);
       bundles.set(file, made);
@@ -120,6 +121,7 @@ async function typeFaults(
   folder: string,
   moduleResolution: "bundler" | "nodenext",
   options: object = {},
+  include: readonly string[] = ["*.ts"],
 ): Promise<string> {
   const compilerOptions = {
     target: "es2023",
@@ -135,7 +137,7 @@ async function typeFaults(
     ...options,
   };
   const config = join(folder, `tsconfig.${moduleResolution}.json`);
-  await writeFile(config, JSON.stringify({ compilerOptions, include: ["*.ts"] }));
+  await writeFile(config, JSON.stringify({ compilerOptions, include }));
   try {
     return await run(join(ROOT, "node_modules", ".bin", "tsc"), ["-p", config], folder);
   } catch (error) {

@@ -1,6 +1,6 @@
 /** The TypeScript examples of every page, with the installed package. `PAGES="a.md b.md"` tests only those. */
 import { readFileSync } from "node:fs";
-import { symlink, writeFile } from "node:fs/promises";
+import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { formatWithOptions } from "node:util";
 import type { Miniflare } from "miniflare";
@@ -29,7 +29,10 @@ const allPages = () => repositoryPaths().filter((path) => path.endsWith(".md"));
 const PAGES = (process.env["PAGES"]?.trim().split(/\s+/) ?? allPages())
   .map((path) => {
     const name = path.replace(/\W+/g, "-").replace(/^-/, "").toLowerCase();
-    return { path, name, examples: parseExamples(read(path)) };
+    const examples = parseExamples(read(path));
+    // `Register` applies to a whole program, so a page that declares it is compiled in a folder of its own.
+    const dir = examples.some(({ code }) => code.includes("interface Register")) ? name : ".";
+    return { path, name, dir, examples };
   })
   .filter(({ examples }) => examples.length > 0);
 
@@ -42,18 +45,22 @@ beforeAll(async () => {
   for (const name of ["better-auth", "standardwebhooks", "unstorage"]) {
     await symlink(join(ROOT, "node_modules", name), join(folder, "node_modules", name));
   }
-  for (const { name, examples } of PAGES) {
+  for (const { name, dir, examples } of PAGES) {
+    if (dir !== ".") {
+      await mkdir(join(folder, dir));
+      await writeFile(join(folder, dir, "worker.ts"), 'export * from "../worker.ts";');
+    }
     for (const [file, code] of buildModules(name, examples))
-      await writeFile(join(folder, file), code);
+      await writeFile(join(folder, dir, file), code);
   }
   const index = `import { consumers } from "edge-kv-patterns/consumers";
     import { runner } from "./worker.ts";
-    ${PAGES.map(({ name }, at) => `import { run as page${at} } from "./${name}.ts";`).join("\n")}
+    ${PAGES.map(({ name, dir }, at) => `import { run as page${at} } from "./${dir}/${name}.ts";`).join("\n")}
     export { ${OBJECTS} } from "edge-kv-patterns/durable-objects";
     export const StreamMonitor = consumers({});
     export default runner({ ${PAGES.map(({ name }, at) => `"${name}": page${at}`)} });`;
-  await writeFile(join(folder, "index.ts"), index);
-  const { code } = await installed.bundle("index.ts");
+  await writeFile(join(folder, "index.js"), index);
+  const { code } = await installed.bundle("index.js");
   const app = {
     ...moduleWorker(code),
     compatibilityFlags: ["enable_request_signal"],
@@ -92,7 +99,10 @@ function missing(expected: readonly string[], lines: readonly string[]) {
 
 describe("the examples in the pages", () => {
   it("compile", async ({ expect }) => {
-    expect(await installed.typeFaults("bundler", { skipLibCheck: true })).toBe("");
+    for (const dir of new Set(PAGES.map(({ dir }) => dir))) {
+      const files = [`${dir}/*.ts`, "globals.d.ts"];
+      expect(await installed.typeFaults("bundler", { skipLibCheck: true }, files)).toBe("");
+    }
   });
 
   it.for(PAGES)("behave as $path documents", async ({ name, examples }, { expect }) => {

@@ -26,7 +26,7 @@ const meanwhile = (...paths: string[]) =>
 
 const { post, state, values } = useRecipe("weekly-prizes.md", inject("workerBindings"));
 
-/** A league with players of its own, and a name that needs `storedName`. */
+/** A league with players of its own, and a name that is stored escaped. */
 function league(id: number) {
   const name = `Süd ${id}`;
   const board = `league:${name}:2026-03-02`;
