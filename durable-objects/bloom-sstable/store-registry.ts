@@ -6,6 +6,7 @@
  * A store registers only once: before its first write or, if an earlier version created it, on its first call.
  * Destroying the store removes its entry.
  */
+import { requireKv } from "../../shared/config/old-runtime.ts";
 import { warnOnce } from "../../shared/kernel/warnings.ts";
 import type { StoreWrite, StoreWritten } from "./write-types.ts";
 
@@ -41,7 +42,8 @@ export class StoreRegistry {
     this.#ctx = ctx;
     this.#stores = stores;
     this.#name = ctx.id.name ?? "";
-    this.isDone = !STORE_NAME.test(this.#name) || ctx.storage.kv.get(REGISTERED_KEY) === true;
+    const kv = requireKv(ctx.storage);
+    this.isDone = !STORE_NAME.test(this.#name) || kv.get(REGISTERED_KEY) === true;
   }
 
   /** Warns if the store has never registered and cannot, for lack of its name. Call it for each write. */

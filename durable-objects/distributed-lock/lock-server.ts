@@ -40,8 +40,10 @@
  * `functions/distributed-lock/test/simulation.test.ts` restarts the Durable Object at each of these points: with Redis,
  * without Redis, and while Redis is being added or removed.
  */
+
 import { DurableObject } from "cloudflare:workers";
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
+import { requireKv } from "../../shared/config/old-runtime.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { after } from "../../shared/kernel/time.ts";
 import type { SpaceRef } from "../../shared/protocols/distributed-lock/redis-keys.ts";
@@ -172,7 +174,7 @@ export class LockServer<Env extends WorkerEnv = WorkerEnv> extends DurableObject
 
   /** Lists the names of spaces after `after`, in order. */
   async spaces({ prefix, after, limit }: LockPage): Promise<string[]> {
-    const page = this.ctx.storage.kv.list({ prefix, startAfter: after, limit });
+    const page = requireKv(this.ctx.storage).list({ prefix, startAfter: after, limit });
     return Array.from(page, ([space]) => space);
   }
 

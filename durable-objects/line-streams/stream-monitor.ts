@@ -21,6 +21,7 @@
  */
 
 import { DurableObject } from "cloudflare:workers";
+import { requireKv } from "../../shared/config/old-runtime.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
@@ -263,7 +264,7 @@ export class StreamMonitor<Env extends WorkerEnv = WorkerEnv>
 
   /** Returns null if the topic no longer exists. */
   async #runRound(watchedTopic: WatchedTopic): Promise<MaintenanceResult | "failed" | null> {
-    const { kv } = this.ctx.storage;
+    const kv = requireKv(this.ctx.storage);
     const suspects = kv.get<ReadonlyMap<string, Suspicion>>(SUSPECTS_KEY);
     // A round that fails must not pass them on, because their consumers will need time to recover.
     if (suspects) kv.delete(SUSPECTS_KEY);

@@ -1,11 +1,18 @@
 import { describe, it, vi } from "vitest";
 import { spyOnLog } from "../../local/testing/spy-on-log.ts";
+import { OLD_RUNTIME_MESSAGE, requireKv } from "../../shared/config/old-runtime.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { INITIAL_TIMEOUT_MS } from "../../shared/kernel/store-calls/round-trip-time.ts";
 import { storeTraffic } from "../../shared/kernel/store-calls/store-traffic.ts";
 import { virtualTime } from "../../shared/kernel/test/virtual-time.ts";
-import { callObject, createObjectLookup, notBound, objectBinding } from "./durable-object-call.ts";
+import {
+  callNamedObject,
+  callObject,
+  createObjectLookup,
+  notBound,
+  objectBinding,
+} from "./durable-object-call.ts";
 
 function scope(deadlineMs = 10_000) {
   const { clock, after, advance } = virtualTime();
@@ -158,4 +165,26 @@ it("blames Node for a missing Durable Object only outside a Worker", ({
   vi.stubGlobal("WebSocketPair", class {});
   onTestFinished(() => void vi.unstubAllGlobals());
   expect(message()).toContain("Export LockServer from the Worker");
+});
+
+describe("a runtime that is too old", () => {
+  const named = { problem: { code: "not_configured", detail: OLD_RUNTIME_MESSAGE } };
+
+  it("is named if namespaces have no getByName", async ({ expect }) => {
+    const stubs = createObjectLookup({ ROOM: {} })(objectBinding("ROOM"));
+    await expect(async () => stubs?.("a")).rejects.toMatchObject(named);
+  });
+
+  it("is named if objects have no storage.kv, however often it is called", async ({ expect }) => {
+    const parts = scope();
+    const objects = createObjectLookup({ ROOM: { getByName: () => ({}) } });
+    const room = { of: objectBinding("ROOM"), objects, name: "a" };
+    const read = async () => requireKv({ kv: undefined });
+    for (let count = 0; count < 20; count += 1) {
+      await expect(
+        callNamedObject(parts, room, { timeoutMs: 1_000, outcome: "unknown" }, read),
+      ).rejects.toMatchObject(named);
+      await parts.advance(400);
+    }
+  });
 });

@@ -7,6 +7,7 @@
 
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import { readLocationHint } from "../../shared/config/location-hint.ts";
+import { OLD_RUNTIME_MESSAGE } from "../../shared/config/old-runtime.ts";
 import { asRecord } from "../../shared/kernel/as-record.ts";
 import { assert } from "../../shared/kernel/assert.ts";
 import { shareInTick } from "../../shared/kernel/batching/share-in-tick.ts";
@@ -93,6 +94,7 @@ export function createObjectLookup(env: object): ObjectLookup {
     return (name: string) => {
       // An object never moves, so a malformed location hint must not create one in the wrong place.
       if (hint.kind === "malformed") throw new NotConfigured(hint);
+      if (namespace.getByName === undefined) throw new NotConfigured(OLD_RUNTIME_MESSAGE);
       const stub = namespace.getByName(name, options);
       if (stub.id !== undefined && !hasRpc(stub, binding)) throw new NotConfigured(NO_RPC_MESSAGE);
       return stub as Stub;
@@ -219,6 +221,8 @@ export function callObject<Reply>(
       })
       .catch((error: unknown) => {
         senders = null;
+        if (asRecord(error)["storeCode"] === OLD_RUNTIME)
+          throw new NotConfigured(OLD_RUNTIME_MESSAGE);
         throw link.outage.explain(error, deadline);
       }),
   );
@@ -229,8 +233,13 @@ export function isMissingMethod(error: unknown): boolean {
   return error instanceof Error && error.message.includes("RPC receiver does not implement");
 }
 
+/** The `storeCode` of an object that found its runtime too old. That is no outage, and callers get NotConfigured. */
+const OLD_RUNTIME = "OLD_RUNTIME";
+
 function toFailure(error: unknown, outcome: Outcome): UpstreamError {
   if (error instanceof TimedOut) return failure("timeout", outcome);
+  if (error instanceof Error && error.message.includes(OLD_RUNTIME_MESSAGE))
+    return failure("refused", "not_applied", OLD_RUNTIME);
   const { overloaded, durableObjectReset, remote } = asRecord(error);
   // An object may be reset after it has stored a write, whatever the reason for the reset.
   const outcomeIfRejected = durableObjectReset === true ? outcome : "not_applied";

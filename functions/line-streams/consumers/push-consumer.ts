@@ -31,6 +31,7 @@ import type {
 } from "../../../shared/client/patterns/line-streams/message-source.ts";
 import { Consumer } from "../../../shared/client/patterns/line-streams/poll-loop.ts";
 import { receiptCalls } from "../../../shared/client/patterns/line-streams/service-source.ts";
+import { requireKv } from "../../../shared/config/old-runtime.ts";
 import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
@@ -92,7 +93,7 @@ export class PushConsumer {
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
     this.#ctx = ctx;
     this.#env = env;
-    this.#state = new ConsumerState(ctx.storage.kv);
+    this.#state = new ConsumerState(requireKv(ctx.storage));
     this.#pause = new WebhookPause(ctx.storage.kv);
     this.#isolation = new CrashIsolation(ctx.storage, () => this.#createDeps().clock());
   }
