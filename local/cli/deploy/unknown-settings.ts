@@ -1,11 +1,12 @@
 /**
  * @module
- * Detects secrets and `WEBHOOKS` fields that the Worker does not read. The Worker ignores unknown names so that a
+ * Detects secrets, and fields and headers in `WEBHOOKS`, that the Worker does not read. The Worker ignores unknown names so that a
  * rollback works with newer secrets, so only the deploy can catch a typo before it has an effect.
  */
 import * as z from "zod";
 import { jsonSetting, valueOrNull } from "../../../shared/config/read-binding.ts";
 import { partNames, SPLITTABLE_LISTS } from "../../../shared/config/split-variables.ts";
+import { parseWebhookHeaders } from "../../../shared/config/webhook-headers.ts";
 import { WEBHOOK_FIELDS } from "../../../shared/config/webhooks.ts";
 import { closestMatch, editDistance } from "../../command-support/command-line.ts";
 import { toPlainValues } from "./binding-values.ts";
@@ -49,13 +50,20 @@ function unknownWebhookFields(deployment: Deployment): readonly UnknownName[] {
   return partNames("WEBHOOKS").flatMap((part) => {
     const entries =
       valueOrNull(jsonSetting(toPlainValues(deployment.known), part, WebhookList)) ?? [];
-    return entries.flatMap((entry, index) =>
-      findUnknown(Object.keys(entry), WEBHOOK_FIELDS).map(({ name, hint, isTypo }) => ({
+    const fix = correctionHint(deployment, part);
+    return entries.flatMap((entry, index) => [
+      ...findUnknown(Object.keys(entry), WEBHOOK_FIELDS).map(({ name, hint, isTypo }) => ({
         what: `${part}.${index} has the field ${name}, which the Worker does not read.${hint}`,
-        fix: correctionHint(deployment, part),
+        fix,
         isTypo,
       })),
-    );
+      // Only a note, because the receiver may not need the header.
+      ...parseWebhookHeaders(entry["headers"]).warnings.map((warning) => ({
+        what: `In ${part}.${index}, ${warning}`,
+        fix,
+        isTypo: false,
+      })),
+    ]);
   });
 }
 
