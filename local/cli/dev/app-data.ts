@@ -55,10 +55,19 @@ export function chooseDataDir(run: AppRun, current: string): DataChoice {
   const own = join(home, DATA_DIR_NAME);
   // The next build would delete the data.
   const isGenerated = isBuildOutput(`${relative(packageDir(dirname(home)), home)}/`);
-  if (own === current || first.project.file === null || isGenerated)
-    return { dataDir: current, notice: null };
-  if (!hasData(current)) return { dataDir: own, notice: null };
-  const [used, other] = [current, own].map((dir) => relative(".", dir));
-  const notice = `Using the data in ${used}. There is separate data in ${other}: to use that instead, pass --data ${other}.`;
-  return { dataDir: current, notice: hasData(own) ? notice : null };
+  const canUseOwn = first.project.file !== null && !isGenerated;
+  const dataDir = canUseOwn && !hasData(current) ? own : current;
+  // Under a task runner, each Worker's server keeps its own Durable Objects, whatever the order of `-c`. They belong
+  // with the databases of an earlier run in which another Worker was first.
+  const otherServers = run.workers.filter(({ server }) => run.isListed && server === undefined);
+  const candidates = new Set([
+    ...(canUseOwn ? [own] : []),
+    ...otherServers.map((server) => join(serverDir(server), DATA_DIR_NAME)),
+  ]);
+  const notices = [...candidates]
+    .filter((dir) => dir !== dataDir && hasData(dir))
+    .map((dir) => relative(".", dir))
+    .map((dir) => `There is separate data in ${dir}: to use that instead, pass --data ${dir}.`);
+  const notice = [`Using the data in ${relative(".", dataDir)}.`, ...notices].join(" ");
+  return { dataDir, notice: notices.length > 0 ? notice : null };
 }

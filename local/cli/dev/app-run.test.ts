@@ -100,6 +100,16 @@ describe("the data folder", () => {
     );
   });
 
+  it("is named if a task runner had another Worker first", () => {
+    const { dir, run } = workspace({ [`site/${DATA}/redis/a`]: "" });
+    const choose = (...args: Parameters<typeof run>) =>
+      chooseDataDir(run(...args), join(dir, DATA));
+    expect(choose(TURBO, [JOBS, SITE]).notice).toMatch(/^Using .*jobs.* pass --data .*site/);
+    expect(choose(TURBO, [SITE, JOBS]).notice).toBeNull();
+    // A single Wrangler moves the Durable Objects too.
+    expect(choose("", [JOBS, SITE]).notice).toBeNull();
+  });
+
   it("is named if both folders have data", () => {
     const { dir, run } = workspace({ [`${DATA}/redis/a`]: "", [`site/${DATA}/redis/a`]: "" });
     expect(chooseDataDir(run(""), join(dir, DATA)).notice).toMatch(/--data .*site/);
