@@ -13,7 +13,8 @@ import { withArguments } from "../../command-support/suggest-command.ts";
 import { readSchema } from "../../stack/supervisor/schema.ts";
 import { NEON, PLANS, PRICES, PRICES_AS_OF, type Price, type Provider } from "../costs/prices.ts";
 import { getOption, optionValues } from "../project/invocation.ts";
-import { findProject } from "../project/project.ts";
+import { findConfig } from "../project/locate.ts";
+import { findProject, readProject } from "../project/project.ts";
 import {
   rejectOptionsTakenByNpm,
   rejectOwnWorker,
@@ -129,7 +130,10 @@ async function deploy(): Promise<number> {
       `This command deploys the edge-kv-patterns HTTP service. Pass --name: the Worker to create or replace in your account. Example: ${example}${own}`,
     );
   }
-  rejectOwnWorker(project, optionValues(process.argv, "--name"));
+  // A Wrangler file that `cf` ignores may still name Workers that are live.
+  const config = findConfig();
+  for (const own of [project, config === null ? null : readProject(config)])
+    rejectOwnWorker(own, optionValues(process.argv, "--name"));
   // Same precedence as in wrangler.
   const env = options.env ?? process.env["CLOUDFLARE_ENV"] ?? null;
   if (options.env === null && env) log(`note: this shell's CLOUDFLARE_ENV selects [env.${env}].`);

@@ -9,7 +9,7 @@ import { readCommandLine } from "../../command-support/command-line.ts";
 import { commandText, DATA_DIR } from "../../command-support/install-location.ts";
 import { ensureRedisServer } from "../../stack/dependencies/redis-server.ts";
 import { readInvocation } from "../project/invocation.ts";
-import { findConfig } from "../project/locate.ts";
+import { configIn, findConfig } from "../project/locate.ts";
 import { environmentNames, findProject, type Project } from "../project/project.ts";
 import { checkMachine, type Finding } from "./checks.ts";
 import { findOrBuildK6 } from "./k6.ts";
@@ -87,6 +87,8 @@ async function checkEverything(): Promise<number> {
   const projectFindings = await checkProject(project, null);
   log(`\nFor production, ${describeProject(project)}:`);
   print(projectFindings);
+  if (configIn(project.dir) !== project.file?.path)
+    log("\nWrangler's file was not checked, because cf ignores it.");
   if (project.environment === undefined && others.length > 0)
     log(`\nTo check another environment, pass --env: ${others.join(", ")}.`);
   return isMissing([...machineFindings, ...projectFindings]) ? 1 : 0;

@@ -363,6 +363,41 @@ describe("a cloudflare.config.ts", () => {
     return checkProject(readProject(join(dir, "cloudflare.config.ts")), ["--dry-run"]);
   };
 
+  it("gets lines to paste for each finding, which then disappears", async ({ expect }) => {
+    const files = {
+      "index.ts": `${APP}\nimport { monitoring } from "edge-kv-patterns/monitoring";
+export { MetricsHub, SstableStore } from "edge-kv-patterns/durable-objects";`,
+    };
+    const open = async (config: string) =>
+      (await check(config, files)).filter(
+        ({ fix, subject }) =>
+          fix !== null && !["secrets", "tooling mount", "monitoring"].includes(subject),
+      );
+    const before = await open(
+      'compatibilityDate: "2023-01-01", KV_EXAMPLES: bindings.text("true")',
+    );
+    const pasted = before.map(({ fix }) => fix?.match(/^\w+: .*,$/gm) ?? []);
+    expect(before.map(({ subject }) => subject)).toEqual([
+      "compatibility date",
+      "Durable Objects",
+      "bindings",
+      "store variables",
+      "Previews",
+      "logs",
+      "declared secrets",
+      "example routes",
+    ]);
+    expect(pasted).not.toContainEqual([]);
+    expect(await open(pasted.flat().join("\n"))).toEqual([]);
+  });
+
+  it("gets cf's commands for its secrets", async ({ expect }) => {
+    const found = await check('name: "shop"', { "index.ts": APP });
+    expect(found.find(({ subject }) => subject === "secrets")?.fix).toContain(
+      "operator | npx cf workers secrets update API_KEYS --worker shop --type secret_text",
+    );
+  });
+
   it.for([
     ['mode === "development" ? "local" : "false"', false],
     ['mode === "development" ? "local" : "true"', true],
@@ -482,5 +517,35 @@ describe("a class in exports", () => {
     expect(await check("4.106.9")).toMatch(/^missing: Update Wrangler to 4\.107/);
     expect(await check("4.107.0")).toBeUndefined();
     expect(await check("4.106.9", MIGRATION)).toBeUndefined();
+  });
+});
+
+describe("an old dependency", () => {
+  const check = (files: Files) =>
+    findings({ "wrangler.toml": 'compatibility_date = "2026-04-01"', "index.ts": APP, ...files });
+  const installed = (name: string, version: string) =>
+    check({ [`node_modules/${name}/package.json`]: JSON.stringify({ version }) });
+
+  it.for([
+    ["wrangler", "4.34.0", "4.35.0", "Wrangler"],
+    ["wrangler", "4.50.0", "4.51.0", "local bindings"],
+    ["hono", "4.13.15", "4.13.16", "Hono"],
+  ] as const)(
+    "%s %s gets only a warning, and %s none",
+    async ([name, old, fixed, subject], { expect }) => {
+      expect((await installed(name, old))[subject]).toMatch(/^warning: /);
+      expect((await installed(name, fixed))[subject]).toBeUndefined();
+    },
+  );
+
+  it.for([
+    ["4.12.0", true],
+    ["~4.12.0", true],
+    ["~4.13.0", false],
+    ["^4.12.0", false],
+    ["4.x", false],
+  ] as const)("is expected from the range %s: %s", async ([hono, warns], { expect }) => {
+    const found = await check({ "package.json": JSON.stringify({ dependencies: { hono } }) });
+    expect("Hono" in found).toBe(warns);
   });
 });

@@ -19,7 +19,7 @@ import {
   storeSelectablePatterns,
   type Usage,
 } from "../project/app-needs.ts";
-import { cfLines } from "../project/cf-config.ts";
+import { COMPUTED_ENV, cfLines, EXAMPLES_BINDING } from "../project/cf-config.ts";
 import { CONFIG_CHECKS, type ConfigIssue, type Requirements } from "../project/config-checks.ts";
 import { describeEdit, diffLines, editConfig } from "../project/config-edit.ts";
 import { findOpenExamples, findOpenSignIn, usesExampleGuard } from "../project/example-routes.ts";
@@ -38,6 +38,7 @@ import {
 } from "../project/project.ts";
 import { findUnparsed, type SourceFile } from "../project/sources.ts";
 import { EXAMPLES_VARIABLE } from "../project/store-variables.ts";
+import { checkHono, checkRuntime } from "../project/version-checks.ts";
 import type { Finding } from "./checks.ts";
 import { checkStoreSender } from "./store-sender.ts";
 
@@ -48,6 +49,9 @@ const GENERATED_SECRETS: Readonly<Record<string, string>> = {
 
 /** These checks look for known mistakes. Finding none proves nothing, so they are listed only if they fail. */
 const SEARCHES = [
+  "Wrangler",
+  "Hono",
+  "local bindings",
   "mount routing",
   "health routing",
   "exported classes",
@@ -95,6 +99,8 @@ export async function checkProject(
   ];
   const gaps: (readonly [subject: string, gap: ConfigIssue | null])[] = [
     ...Object.entries(CONFIG_CHECKS).map(([name, check]) => [name, check(project, needs)] as const),
+    ["Wrangler", checkRuntime(project, needs.objects)],
+    ["Hono", checkHono(project)],
     ["exported classes", checkExports(project, usage)],
     ["store messages", checkStoreSender(project, usage, sources)],
     // The owner's mount backs up the data of a Worker that only binds the classes.
@@ -104,7 +110,7 @@ export async function checkProject(
     ["monitoring", checkMonitoring(project, sources)],
     ["syntax", checkSyntax(files)],
     ["sign-in example", checkSignInExample(files)],
-    ["example routes", checkExampleRoutes(variableSets, files)],
+    ["example routes", checkExampleRoutes(project, variableSets, files)],
     ["local secrets", checkLocalSecrets(project, variableSets)],
     ["secrets", await checkSecrets(project, { needed: needs.secrets, uploaded, deployArgs })],
   ];
@@ -256,12 +262,15 @@ function examplesWarning(fix: string): ConfigIssue {
 }
 
 function checkExampleRoutes(
+  project: Project,
   variableSets: readonly Variables[],
   files: readonly SourceFile[],
 ): ConfigIssue | null {
   if (variableSets.some((one) => String(one[EXAMPLES_VARIABLE] || false) !== "false"))
     return examplesWarning(
-      "remove it from vars, --var and the secrets file: dev and createTestApp set it for you",
+      usesCf(project)
+        ? `remove it from the secrets file, and write this in ${COMPUTED_ENV}:\n${EXAMPLES_BINDING},`
+        : "remove it from vars, --var and the secrets file: dev and createTestApp set it for you",
     );
   const paths = findOpenExamples(files).map((path) => relative(".", path));
   if (paths.length === 0) return null;
@@ -289,16 +298,21 @@ async function checkSecrets(
   if (unresolved.length === 0 || (deployArgs !== null && !includesRequiredSecret(unresolved)))
     return null;
   const unchecked = `Not checked: ${unresolved.join(", ")}.`;
-  if (usesCf(project) || args.includes("--dry-run")) {
-    const reason = usesCf(project)
-      ? "doctor lists secrets only through Wrangler"
-      : "A dry run does not query Cloudflare";
+  if (usesCf(project))
     return {
       isError: false,
-      problem: `${unchecked} ${reason}.`,
+      problem: `${unchecked} doctor lists secrets only through Wrangler.`,
+      fix: [
+        "set those that the Worker does not have yet, or deploy with --secrets-file:",
+        ...unresolved.map((name) => cfSecretCommand(project, name)),
+      ].join("\n"),
+    };
+  if (args.includes("--dry-run"))
+    return {
+      isError: false,
+      problem: `${unchecked} A dry run does not query Cloudflare.`,
       fix: "set them before you deploy",
     };
-  }
   const config = project.file?.path ?? null;
   const target = {
     env: project.environment ?? null,
@@ -332,16 +346,27 @@ async function checkSecrets(
       `${remove}\nIf it came from .dev.vars, also replace the other secrets from that file.`,
     );
   }
-  const commands = missing.map((name) => {
-    const generated = GENERATED_SECRETS[name];
-    const put = ["npx wrangler secret put", name, ...options].join(" ");
-    return generated === undefined ? put : `${commandText("make-secret")} ${generated} | ${put}`;
-  });
+  const commands = missing.map((name) =>
+    withGeneratedValue(name, ["npx wrangler secret put", name, ...options].join(" ")),
+  );
   return {
     isError: includesRequiredSecret(missing),
     problem: `The deployed Worker lacks ${missing.join(", ")}.${secretsStoreNote(project, missing)}`,
     fix: ["run these commands, or deploy with --secrets-file:", ...commands].join("\n"),
   };
+}
+
+function cfSecretCommand(project: Project, name: string): string {
+  const worker = setting(project, "name") ?? "YOUR-WORKER";
+  const command = `npx cf workers secrets update ${name} --worker ${worker} --type secret_text`;
+  return withGeneratedValue(name, command);
+}
+
+/** Pipes a new value into `command` if this package generates the secret. Otherwise the command prompts for it. */
+function withGeneratedValue(name: string, command: string): string {
+  const generated = GENERATED_SECRETS[name];
+  if (generated === undefined) return command;
+  return `${commandText("make-secret")} ${generated} | ${command}`;
 }
 
 /** Explains why a secret counts as missing although the configuration binds its name. */

@@ -66,6 +66,11 @@ export class Plan {
     if (!this.#steps.some((one) => one.text === text)) this.#steps.push({ text, isRequired });
   }
 
+  /** The files that `carryOut` creates or changes. */
+  writtenPaths(appliesEdits: boolean): string[] {
+    return [...this.#newFiles.keys(), ...(appliesEdits ? this.#edits.keys() : [])];
+  }
+
   /** Writes the files. Returns the paragraphs to print, and whether the Worker needs no further changes. */
   carryOut(appliesEdits: boolean): { readonly paragraphs: string[]; readonly isComplete: boolean } {
     for (const [path, content] of this.#newFiles) {

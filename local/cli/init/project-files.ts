@@ -8,14 +8,15 @@ import type { PatternId } from "../../../shared/patterns.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
 import { OBJECT_CLASSES } from "../project/app-needs.ts";
 import { SAMPLE_REQUESTS } from "../project/example-routes.ts";
+import { HONO_MIN } from "../project/version-checks.ts";
 
 /** Wrangler's default port, 8787, is taken by the local stack. */
 export const PORT = 8800;
 
 /** The Wrangler version range, and the oldest Node that it supports. */
 export const WRANGLER = { range: "^4.173.1", node: "22.19" } as const;
-export const NODE_RANGE = "^24.21.0";
-export const HONO_RANGE = "^4.12.0";
+export const NODE_RANGE = "^24.24.0";
+export const HONO_RANGE: string = `^${HONO_MIN}`;
 
 /** The dependencies of `npm test`. */
 export const TEST_TOOLS = { "@types/node": "^24.19.2", vitest: "^5.1.1" } as const;
@@ -36,6 +37,9 @@ export const EXAMPLES_PATH = `${TOOLING_PATH}-examples`;
 export const TEST_MODULE = "test/worker.test.ts";
 
 export const GITIGNORE_ENTRIES = ["node_modules", ".wrangler", ".dev.vars"] as const;
+
+/** Where the manual's examples of `export` write. An existing project may keep something else there. */
+export const BACKUP_ENTRY = "/backup/";
 
 /** Without this flag, fetching another Worker in the same zone fails with Cloudflare error 1042. */
 export const PUBLIC_FETCH_FLAG = "global_fetch_strictly_public";
@@ -94,7 +98,30 @@ export const ENV_TYPES = `declare namespace Cloudflare {
 interface Env extends Cloudflare.Env {}
 `;
 
-export function wranglerToml(name: string, objects: readonly string[], main: string): string {
+export const REGISTER_TYPES = `import type {} from "edge-kv-patterns";
+
+// Declare each topic's payload here. Senders and consumers get these types, and any other topic name does not compile.
+// Nothing is validated at run time.
+declare module "edge-kv-patterns" {
+  interface Register {
+    topics: { orders: { item: string } };
+  }
+}
+`;
+
+/** Only for a Worker without code of its own, which might read `constructor.name`. */
+const WITHOUT_NAMES = `# Shortens cold starts. Remove this if your code relies on constructor.name: bundling can rename a class, as to Client2.
+keep_names = false
+`;
+
+interface NewConfig {
+  readonly name: string;
+  readonly main: string;
+  readonly objects: readonly string[];
+  readonly isFromScratch: boolean;
+}
+
+export function wranglerToml({ name, main, objects, isFromScratch }: NewConfig): string {
   const hasHub = objects.includes("MetricsHub");
   const bindings = `bindings = [${hasHub ? '{ name = "METRICS_HUB", class_name = "MetricsHub" }' : ""}]`;
   return `name = "${name}"
@@ -103,7 +130,7 @@ compatibility_date = "2026-10-23"
 # enable_request_signal aborts request.signal when the visitor disconnects.
 # ${PUBLIC_FETCH_FLAG} lets the Worker fetch other Workers in your zone or workers.dev account.
 compatibility_flags = ["enable_request_signal", "${PUBLIC_FETCH_FLAG}"]
-
+${isFromScratch ? WITHOUT_NAMES : ""}
 [vars]
 # Keeps rate limits and locks in Durable Objects, even if you add Redis for another pattern.
 RATE_LIMIT_STORE = "durable-objects"

@@ -5,7 +5,7 @@ import { readManifest } from "../../command-support/manifest.ts";
 import { isNodeDevServer } from "../project/framework.ts";
 import { type Invocation, readInvocation, shellCommands } from "../project/invocation.ts";
 import { configIn } from "../project/locate.ts";
-import { type Project, unconfiguredProject } from "../project/project.ts";
+import { deployedConfig, type Project, unconfiguredProject } from "../project/project.ts";
 
 export interface ScriptCommand extends Invocation {
   /** The script's name. */
@@ -43,9 +43,7 @@ export function findOwnConfig(folder: string): string | null {
     scriptCommands({ ...unconfiguredProject(folder), manifest: readManifest(folder) }).flatMap(
       ({ namedConfig }) => namedConfig ?? [],
     );
-  return (
-    configIn(folder) ??
-    namedPaths().find((path) => dirname(path) === folder && existsSync(path)) ??
-    null
-  );
+  const config = configIn(folder);
+  if (config !== null) return deployedConfig(config);
+  return namedPaths().find((path) => dirname(path) === folder && existsSync(path)) ?? null;
 }

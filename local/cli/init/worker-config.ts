@@ -8,6 +8,7 @@ import { asText } from "../project/config-file.ts";
 import { OUTPUT_PATH } from "../project/framework.ts";
 import {
   environmentNames,
+  isConfigIgnored,
   type Project,
   setting,
   settingPath,
@@ -18,18 +19,24 @@ import { PUBLIC_FETCH_FLAG } from "./project-files.ts";
 import { scriptCommands } from "./script-commands.ts";
 import type { WorkerCode } from "./worker-code.ts";
 
-/** Plans the same edits for the other configurations of this Worker that scripts name, and lists those that it skips. */
+/** Plans the same edits for the other configurations of this Worker that scripts use, and lists those that it skips. */
 export function planScriptConfigs(plan: Plan, project: Project, worker: WorkerCode): void {
   const entryOf = (one: Project) => resolve(one.dir, asText(setting(one, "main")) ?? "");
   const entry = resolve(plan.folder, worker.entry);
   const entries = [entry, entryOf(project), resolve(dirname(entry), worker.buildOutput ?? entry)];
   const planned = new Set([project.file?.path]);
   for (const { script, namedConfig, project: selected } of scriptCommands(project)) {
-    if (namedConfig === undefined || planned.has(namedConfig)) continue;
-    const path = relative(plan.folder, namedConfig);
+    // A project may use both Wrangler and `cf`, each of which reads its own file.
+    const isOtherTool =
+      selected.dir === project.dir &&
+      usesCf(selected) !== usesCf(project) &&
+      !isConfigIgnored(selected);
+    const config = namedConfig ?? (isOtherTool ? selected.file?.path : undefined);
+    if (config === undefined || planned.has(config)) continue;
+    const path = relative(plan.folder, config);
     const other = { ...selected, environment: undefined };
-    if (other.file?.path === namedConfig && entries.includes(entryOf(other))) {
-      planned.add(namedConfig);
+    if (other.file?.path === config && entries.includes(entryOf(other))) {
+      planned.add(config);
       planConfig(plan, other, worker);
     } else if (!OUTPUT_PATH.test(path))
       plan.leave(

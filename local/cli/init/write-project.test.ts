@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "vitest";
@@ -57,6 +58,41 @@ describe("a new project", () => {
   it("is told to update a Wrangler that ignores its exports", ({ expect }) => {
     const { init } = machine({ "app/package.json": '{"dependencies":{"wrangler":"4.100.0"}}' });
     expect(init().output).toContain("Update Wrangler to 4.107");
+  });
+
+  it("drops names, declares its topics and ignores backups, only if it had no code", ({
+    expect,
+  }) => {
+    const extras = (files: Files, ...runs: InitOptions["patterns"][]) => {
+      const { init, read, root } = machine(files);
+      for (const patterns of runs) init({ patterns, appliesEdits: true });
+      return [
+        setting(readProject(join(root, "app/wrangler.toml")), "keep_names") === false,
+        read("app/.gitignore").includes("/backup/\n"),
+        readdirSync(join(root, "app/src")).includes("register.ts"),
+      ];
+    };
+    expect(extras({}, ["line-streams"])).toEqual([true, true, true]);
+    expect(extras({}, [], ["line-streams"])).toEqual([true, true, false]);
+    const owners: Files[] = [
+      { "app/src/index.ts": "export default {};" },
+      { "app/lib/jobs.ts": "" },
+      { "app/wrangler.toml": "" },
+    ];
+    for (const own of owners) expect(extras(own, ["line-streams"])).toEqual([false, false, false]);
+  });
+
+  it("names the files that Git ignores, also by a parent folder's rules", ({ expect }) => {
+    const { init, root } = machine(
+      { ".gitignore": "*.tgz\ntest/\n", "kv é.tgz": "" },
+      "file:../kv é.tgz",
+    );
+    expect(machine({ "app/.gitignore": "test/" }).init().output).not.toContain("Git ignores");
+    execFileSync("git", ["init", "-q"], { cwd: root });
+    expect(init().output).toMatch(/Git ignores .*\n {2}'kv é.tgz'\n {2}test\/worker.test.ts\n\n/);
+    expect(init({ patterns: ["leaderboard"], appliesEdits: true }).output).not.toContain(
+      "Git ignores",
+    );
   });
 
   it("gets no store with --with, nor from a later run", ({ expect }) => {
@@ -163,7 +199,7 @@ describe("a Vite app", () => {
       "Add to worker/main.ts, where",
       '+export { LockServer } from "./kv-patterns/distributed-lock";',
       "+.wrangler\n  +.dev.vars\n",
-      `npm install 'edge-kv-patterns@${GIT}' 'hono@^4.12.0'\n  npx edge-kv-patterns dev -- npm run dev\n`,
+      `npm install 'edge-kv-patterns@${GIT}' 'hono@^4.13.16'\n  npx edge-kv-patterns dev -- npm run dev\n`,
       "curl -X POST http://localhost:3000/_kv-examples/invoices",
     ])
       expect(output).toContain(line);
@@ -773,6 +809,45 @@ it("prints the lines for a cloudflare.config.ts, and writes no other configurati
     'KV_EXAMPLES: bindings.text(mode === "development" ? "local" : "false"),',
   );
   expect(`${names()} ${read("package.json")}`).not.toContain("wrangler");
+});
+
+describe("a project with both configurations", () => {
+  const WRANGLER = `{ "main": "a.ts", ${DATE} }`;
+  const apply = (scripts: object) => {
+    const app = existing({
+      "cloudflare.config.ts": 'export default { worker: { entrypoint: "a.ts" } };',
+      "wrangler.jsonc": WRANGLER,
+      "a.ts": "export default {};",
+      "package.json": JSON.stringify({ scripts }),
+    });
+    const { output } = app.apply("bloom-sstable");
+    return {
+      cf: output.includes("SstableStore: exports.durableObject"),
+      wrangler: app.read("wrangler.jsonc") !== WRANGLER,
+    };
+  };
+
+  it.for([
+    ["cf dev", "cf deploy", { cf: true, wrangler: false }],
+    ["wrangler dev", "wrangler deploy", { cf: false, wrangler: true }],
+    ["wrangler dev", "cf deploy", { cf: true, wrangler: true }],
+    ["cf dev", "wrangler deploy", { cf: true, wrangler: true }],
+  ] as const)("with %s and %s changes %j", ([dev, deploy, expected], { expect }) => {
+    expect(apply({ dev, deploy })).toEqual(expected);
+  });
+});
+
+it.for([
+  [{ wrangler: "4.34.0" }, "Update Wrangler: npm add -D wrangler@latest", false],
+  [{ wrangler: "4.35.0" }, '"name": "SSTABLE_STORE"', true],
+  [{ hono: "4.13.15" }, 'Update Hono: npm add "hono@^4.13.16"', true],
+] as const)("with %j prints %s", ([dependencies, text, isComplete], { expect }) => {
+  const outcome = existing({
+    "wrangler.jsonc": `{ "main": "a.ts", ${DATE} }`,
+    "a.ts": "export default {};",
+    "package.json": JSON.stringify({ dependencies }),
+  }).apply("bloom-sstable");
+  expect(outcome).toEqual({ output: expect.stringContaining(text), isComplete });
 });
 
 describe("a project that init has scaffolded", () => {

@@ -10,11 +10,15 @@ import { asText, valueAt } from "../project/config-file.ts";
 import {
   IGNORED_CONFIG_ADVICE,
   isConfigIgnored,
+  type Project,
+  projectFiles,
   readProject,
   setting,
   unconfiguredProject,
   usesCf,
 } from "../project/project.ts";
+import { checkHono, checkRuntime } from "../project/version-checks.ts";
+import { adviseOnIgnoredFiles } from "./ignored-files.ts";
 import { nextSteps } from "./next-steps.ts";
 import { planManifest } from "./package-json.ts";
 import { Plan } from "./plan.ts";
@@ -65,14 +69,19 @@ export function writeProject(options: InitOptions): InitOutcome {
     getDependency(manifest, "node") === undefined;
 
   const worker = planCode(plan, project, options);
-  const { ids, needsStores } = worker;
+  const { ids, needsStores, objects } = worker;
+  const isFromScratch = configPath === null && worker.isNew && projectFiles(project).length === 0;
   plan.create("package.json", files.packageJson({ name, source, needsStores, needsNode }));
   if (configPath === null)
-    plan.create("wrangler.toml", files.wranglerToml(name, worker.objects, worker.entry));
+    plan.create(
+      "wrangler.toml",
+      files.wranglerToml({ name, main: worker.entry, objects, isFromScratch }),
+    );
   else planConfig(plan, project, worker);
   if (configPath === null && getDependency(manifest, "wrangler") && ignoresExports(project))
     plan.leave(`${OLD_WRANGLER_ISSUE.problem} ${OLD_WRANGLER_ISSUE.fix}`, { isRequired: false });
   planScriptConfigs(plan, project, worker);
+  adviseOnVersions(plan, project, worker);
   const hasNewTest = worker.isNew && !usesCf(project);
   const hasNewTypes = worker.isNew && plan.read("tsconfig.json") === undefined;
   if (hasNewTypes) {
@@ -80,14 +89,30 @@ export function writeProject(options: InitOptions): InitOutcome {
     plan.create("src/env.d.ts", files.ENV_TYPES);
   }
   if (hasNewTest) plan.create(files.TEST_MODULE, files.testModule(ids));
-  planGitignore(plan);
+  if (isFromScratch && ids.includes("line-streams"))
+    plan.create("src/register.ts", files.REGISTER_TYPES);
+  planGitignore(plan, [...files.GITIGNORE_ENTRIES, ...(isFromScratch ? [files.BACKUP_ENTRY] : [])]);
   adviseOnModuleResolution(plan);
   adviseOnNodeTests(plan, worker);
   const setup = { project, ids, worker, source, needsNode, hasNewTest, hasNewTypes };
   if (manifest !== null) planManifest(plan, setup);
 
   const { paragraphs, isComplete } = plan.carryOut(options.appliesEdits);
-  return { output: `${[...paragraphs, ...nextSteps(options, setup)].join("\n\n")}\n`, isComplete };
+  const warnings = adviseOnIgnoredFiles(folder, plan.writtenPaths(options.appliesEdits));
+  return {
+    output: `${[...paragraphs, ...warnings, ...nextSteps(options, setup)].join("\n\n")}\n`,
+    isComplete,
+  };
+}
+
+function adviseOnVersions(plan: Plan, project: Project, { objects }: WorkerCode): void {
+  const runtime = checkRuntime(project, objects);
+  const hono = checkHono(project);
+  // Without the dependency, `init` adds a current version, whatever is installed in a parent folder.
+  if (runtime !== null && getDependency(project.manifest, "wrangler"))
+    plan.leave(`${runtime.problem} ${runtime.fix}`);
+  if (hono !== null && getDependency(project.manifest, "hono"))
+    plan.leave(`${hono.problem} ${hono.fix}`, { isRequired: false });
 }
 
 /** Applies when an existing Worker gets its first Durable Object from this package. */
@@ -113,13 +138,11 @@ function adviseOnModuleResolution(plan: Plan): void {
   }
 }
 
-function planGitignore(plan: Plan): void {
+function planGitignore(plan: Plan, entries: readonly string[]): void {
   plan.create(".gitignore", "");
   const text = plan.read(".gitignore") ?? "";
   const active = text.replace(/^#.*/gm, "");
-  const lines = files.GITIGNORE_ENTRIES.filter((name) => !active.includes(name)).map(
-    (name) => `${name}\n`,
-  );
+  const lines = entries.filter((name) => !active.includes(name)).map((name) => `${name}\n`);
   if (lines.length > 0) plan.edit(".gitignore", text.replace(/[^\n]$/, "$&\n") + lines.join(""));
 }
 

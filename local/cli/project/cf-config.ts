@@ -25,6 +25,7 @@ export function searchCfConfig(text: string): unknown {
     ].map(([, key = "", value = key]) => [key, value] as const);
   const vars = Object.fromEntries(calls("bindings.text"));
   const object = { type: "durable-object", storage: "sqlite" };
+  const durableObjects = { bindings: calls("bindings.durableObject").map(([name]) => ({ name })) };
   const rules = /\brunWorkerFirst:\s*\[([^\]]*)/.exec(text)?.[1];
   return {
     name: literal("name"),
@@ -33,14 +34,18 @@ export function searchCfConfig(text: string): unknown {
     vars,
     secrets: { required: calls("bindings.secret").map(([name]) => name) },
     exports: Object.fromEntries(calls("exports.durableObject").map(([name]) => [name, object])),
-    durable_objects: { bindings: calls("bindings.durableObject").map(([name]) => ({ name })) },
+    durable_objects: durableObjects,
     assets: {
       run_worker_first: rules?.match(/!?\/[^"']*/g) ?? undefined,
       not_found_handling: literal("notFoundHandling"),
     },
     observability: /\bobservability\b/.test(code) ? { enabled: true } : undefined,
+    // A Preview evaluates the same file, and so gets the same variables and bindings.
     previews: /\bINSTANCE\b.*\bisPreview\b/.test(code)
-      ? { vars: { ...vars, INSTANCE: "preview" } }
+      ? {
+          vars: { ...vars, INSTANCE: `${vars["INSTANCE"]}-preview` },
+          durable_objects: durableObjects,
+        }
       : undefined,
   };
 }
@@ -68,8 +73,11 @@ function cfLine(
   switch (section) {
     case "main":
       return ["worker", `entrypoint: ${json},`];
+    case "compatibility_date":
+      return ["worker", `compatibilityDate: ${json},`];
     case "observability":
-      return key === "enabled" ? ["worker", "observability: { enabled: true },"] : null;
+      if (key !== "enabled") return null;
+      return ["worker", "observability: { enabled: true, logs: { invocationLogs: false } },"];
     case "assets":
       return ["worker.assets.runWorkerFirst", `${json},`];
     case "exports":

@@ -4,6 +4,7 @@
  * them. Each check examines the project's selected environment.
  */
 import { ALL_CLASSES, STORE_SETTINGS } from "./app-needs.ts";
+import { cfLines } from "./cf-config.ts";
 import type { ConfigEdit } from "./config-edit.ts";
 import { asList, asText, isTable, valueAt } from "./config-file.ts";
 import {
@@ -56,8 +57,19 @@ type Check = (project: Project, needs: Requirements) => ConfigIssue | null;
 const DATE_MIN = "2024-04-03";
 /** The first compatibility date at which a Worker can reach its Durable Objects without bindings. */
 const DATE_WITHOUT_BINDINGS = "2025-11-17";
-/** The first versions of Wrangler that support these settings. */
-const WRANGLER_SINCE = { exports: "4.107", updateStrategy: "4.141" } as const;
+/** The first versions of Wrangler that support these settings, and Durable Objects without bindings. */
+const WRANGLER_SINCE = { noBindings: "4.51", exports: "4.107", updateStrategy: "4.141" } as const;
+
+/** Adds lines to paste to an instruction that is worded for Wrangler, if the project uses `cf`. */
+function withCfLines(project: Project, instruction: string, edits: readonly ConfigEdit[]): string {
+  return [instruction, ...(usesCf(project) ? cfLines(edits, project.config) : [])].join("\n");
+}
+
+const objectStoreEdits = (project: Project, names: readonly string[]): ConfigEdit[] =>
+  names.map((name) => ({
+    path: [...settingPath(project, "vars"), name],
+    value: "durable-objects",
+  }));
 
 const getCompatibilityDate = (project: Project) => asText(setting(project, "compatibility_date"));
 
@@ -68,7 +80,11 @@ const compatibilityDate: Check = (project) => {
   return {
     isError: true,
     problem: `Durable Object calls need a compatibility date of ${DATE_MIN} or later, and this Worker has ${date ?? "none"}.`,
-    fix: `Raise compatibility_date to ${DATE_MIN} or later, and test your own code with it.`,
+    fix: withCfLines(
+      project,
+      `Raise compatibility_date to ${DATE_MIN} or later, and test your own code with it.`,
+      [{ path: ["compatibility_date"], value: DATE_MIN }],
+    ),
   };
 };
 
@@ -79,7 +95,7 @@ export const OLD_WRANGLER_ISSUE = {
 } as const satisfies ConfigIssue;
 
 export const ignoresExports = (project: Project): boolean =>
-  !usesCf(project) && hasWranglerBefore(project, WRANGLER_SINCE.exports);
+  hasWranglerBefore(project, WRANGLER_SINCE.exports);
 
 const declarations: Check = (project, { objects }) => {
   const isOnlyInExports = (name: string) =>
@@ -113,19 +129,21 @@ const declarations: Check = (project, { objects }) => {
   };
 };
 
-/** Edits that add the missing bindings to the `durable_objects` at `path`. */
-function missingBindings(project: Project, { objects }: Requirements, path: readonly string[]) {
+/** The classes that a deployment cannot reach without a binding. */
+function needingBindings(project: Project, { objects }: Requirements): readonly string[] {
   const worksWithoutBindings =
     (getCompatibilityDate(project) ?? DATE_WITHOUT_BINDINGS) >= DATE_WITHOUT_BINDINGS ||
     asList(setting(project, "compatibility_flags")).includes("enable_ctx_exports");
+  return objects.filter((name) => name === "MetricsHub" || !worksWithoutBindings);
+}
+
+/** Edits that add the missing bindings to the `durable_objects` at `path`. */
+function missingBindings(project: Project, objects: readonly string[], path: readonly string[]) {
   const bound = asList(valueAt(project.config, ...path, "bindings")).map((one) =>
     valueAt(one, "name"),
   );
   return objects
-    .filter(
-      (name) =>
-        (name === "MetricsHub" || !worksWithoutBindings) && !bound.includes(bindingName(name)),
-    )
+    .filter((name) => !bound.includes(bindingName(name)))
     .map(
       (name): ConfigEdit => ({
         path: [...path, "bindings"],
@@ -136,11 +154,24 @@ function missingBindings(project: Project, { objects }: Requirements, path: read
 }
 
 const bindings: Check = (project, needs) => {
-  const fix = missingBindings(project, needs, settingPath(project, "durable_objects"));
+  const fix = missingBindings(
+    project,
+    needingBindings(project, needs),
+    settingPath(project, "durable_objects"),
+  );
   const problem = fix.every(({ value }) => valueAt(value, "class_name") === "MetricsHub")
     ? "MetricsHub always needs a binding."
     : `With a compatibility date before ${DATE_WITHOUT_BINDINGS}, each Durable Object needs a binding.`;
   return fix.length === 0 ? null : { isError: true, problem, fix };
+};
+
+const localBindings: Check = (project, needs) => {
+  if (!hasWranglerBefore(project, WRANGLER_SINCE.noBindings)) return null;
+  const reported = needingBindings(project, needs);
+  const objects = needs.objects.filter((name) => !reported.includes(name));
+  const fix = missingBindings(project, objects, settingPath(project, "durable_objects"));
+  const problem = `Wrangler before ${WRANGLER_SINCE.noBindings} runs a Durable Object locally only if it has a binding.`;
+  return fix.length === 0 ? null : { isError: false, problem, fix };
 };
 
 const updateStrategy: Check = (project, { objects }) => {
@@ -168,21 +199,21 @@ const storeVariables: Check = (project, { movable }) => {
   );
   if (malformed !== undefined) {
     const problem = `${malformed} has a value that the library rejects.`;
-    return { isError: true, problem, fix: 'Set it to "redis" or "durable-objects".' };
+    const edits = objectStoreEdits(project, [malformed]);
+    const fix = withCfLines(project, 'Set it to "redis" or "durable-objects".', edits);
+    return { isError: true, problem, fix };
   }
   const unset = movable.filter(({ id }) => variable(project, STORE_SETTINGS[id]) === undefined);
   if (unset.length === 0) return null;
-  const names = unset.map(({ id }) => STORE_SETTINGS[id]).join(" and ");
+  const settings = unset.map(({ id }) => STORE_SETTINGS[id]);
+  const names = settings.join(" and ");
+  const edits = objectStoreEdits(project, settings);
   const problem = `Without ${names}, adding or removing Redis moves rate limits and locks to another store, and leaves their state behind.`;
   if (unset.some(({ isInRedis }) => isInRedis)) {
     const fix = `Set ${names} in vars: to "redis" if the deployed Worker already has Redis, otherwise to "durable-objects".`;
-    return { isError: false, problem, fix };
+    return { isError: false, problem, fix: withCfLines(project, fix, edits) };
   }
-  const fix = unset.map(({ id }) => ({
-    path: [...settingPath(project, "vars"), STORE_SETTINGS[id]],
-    value: "durable-objects",
-  }));
-  return { isError: false, problem, fix };
+  return { isError: false, problem, fix: edits };
 };
 
 /**
@@ -204,7 +235,7 @@ const previews: Check = (project, needs) => {
   ];
   const fix = [
     ...values.map(([name, value]) => ({ path: [...path, "vars", name], value })),
-    ...missingBindings(project, needs, [...path, "durable_objects"]),
+    ...missingBindings(project, needingBindings(project, needs), [...path, "durable_objects"]),
   ];
   if (fix.length === 0) return null;
   const problem = isShared
@@ -293,6 +324,7 @@ export const CONFIG_CHECKS: Readonly<Record<string, Check>> = {
   "compatibility date": compatibilityDate,
   "Durable Objects": declarations,
   bindings,
+  "local bindings": localBindings,
   "update strategy": updateStrategy,
   "store variables": storeVariables,
   Previews: previews,

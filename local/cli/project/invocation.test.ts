@@ -14,6 +14,11 @@ function invoke(line: string, files: Files) {
   return { dir, ...readInvocation(line.split(" "), { cwd: dir, env: {} }) };
 }
 
+const migrated = (scripts: object, dependencies = {}) => ({
+  "cloudflare.config.ts": "",
+  "package.json": JSON.stringify({ scripts, dependencies }),
+});
+
 describe("the project that a command runs", () => {
   it.for<[string, Files, string]>([
     ["wrangler dev -c wrangler.toml -c api/wrangler.json", {}, "wrangler wrangler.toml"],
@@ -62,6 +67,26 @@ describe("the project that a command runs", () => {
       "null wrangler.toml",
     ],
     ["cf dev", { "cloudflare.config.ts": "" }, "cf cloudflare.config.ts"],
+    ["wrangler deploy", migrated({ deploy: "cf deploy" }), "wrangler wrangler.toml"],
+    ["sh ship.sh", migrated({ deploy: "npx cf --mode qa deploy" }), "null cloudflare.config.ts"],
+    [
+      "sh ship.sh",
+      migrated({ types: "wrangler types", dev: "cf dev" }),
+      "null cloudflare.config.ts",
+    ],
+    ["sh ship.sh", migrated({ dev: "cf dev", ship: "wrangler deploy" }), "null wrangler.toml"],
+    [
+      "sh ship.sh",
+      migrated({ old: "wrangler deploy", deploy: "cf deploy" }),
+      "null cloudflare.config.ts",
+    ],
+    ["sh ship.sh", migrated({}), "null wrangler.toml"],
+    ["sh ship.sh", migrated({}, { cf: "1" }), "null cloudflare.config.ts"],
+    [
+      "sh ship.sh",
+      migrated({ deploy: "cf deploy" }, { "@astrojs/cloudflare": "14.4.4" }),
+      "null wrangler.toml",
+    ],
     ["node server.js --env qa", {}, "null wrangler.toml"],
   ])("%s", ([line, files, expected], { expect }) => {
     const { dir, host, project } = invoke(line, files);

@@ -11,6 +11,7 @@ import { CF_CONFIG, findConfig, packageDir } from "./locate.ts";
 import {
   ASTRO_ADAPTER,
   astroAdapterMajor,
+  deployedConfig,
   type Project,
   readProject,
   unconfiguredProject,
@@ -86,7 +87,9 @@ function detectHost(step: Step): Invocation | null {
     // With several configurations, the first one is the Worker that receives requests.
     const [config, ...others] = optionValues(args, "--config", "-c");
     const environment = getOption(args, "--env", "-e") ?? env["CLOUDFLARE_ENV"];
-    const project = projectAt({ cwd: folder, env: { CLOUDFLARE_ENV: environment } }, config);
+    // Wrangler reads its own file, whichever tool the project's scripts use.
+    const ownConfig = config ?? findConfig(folder) ?? undefined;
+    const project = projectAt({ cwd: folder, env: { CLOUDFLARE_ENV: environment } }, ownConfig);
     return {
       project,
       host: "wrangler",
@@ -143,11 +146,13 @@ export function viteConfig(folder: string, name?: string): string {
 
 function projectAt({ cwd, env }: Omit<Step, "words">, config?: string): Project {
   const explicitPath = config === undefined ? null : resolve(cwd, config);
-  const path = explicitPath !== null && existsSync(explicitPath) ? explicitPath : findConfig(cwd);
   const environment = env["CLOUDFLARE_ENV"] || undefined;
+  if (explicitPath !== null && existsSync(explicitPath))
+    return readProject(explicitPath, environment);
+  const path = findConfig(cwd);
   return path === null
     ? { ...unconfiguredProject(cwd), environment }
-    : readProject(path, environment);
+    : readProject(deployedConfig(path), environment);
 }
 
 /** Replaces a call of a package script with the commands in it. */

@@ -32,7 +32,31 @@ const NOT_INHERITED = ["secrets_store_secrets", "vars", "secrets", "durable_obje
  */
 export function findProject(environment = process.env["CLOUDFLARE_ENV"]): Project | null {
   const path = findConfig();
-  return path === null ? null : readProject(path, environment || undefined);
+  return path === null ? null : readProject(deployedConfig(path), environment || undefined);
+}
+
+/** The commands that show which tool a project uses, with the stronger evidence first. */
+const TOOL_COMMANDS = ["deploy|upload|(?:workers )?versions", "dev|build"].map(
+  (commands) =>
+    new RegExp(
+      String.raw`(?<![\w-])(cf|wrangler|opennextjs-cloudflare)(?:@\S+)? (?:-\S+ (?:[^\s;&|-]\S* )??)*(?:${commands})\b`,
+    ),
+);
+
+/**
+ * Returns the `cloudflare.config.ts` beside a Wrangler file if `cf` deploys the project, or else `path`. `cf migrate`
+ * leaves Wrangler's file behind, and `cf` ignores it.
+ */
+export function deployedConfig(path: string): string {
+  const project = unconfiguredProject(dirname(path));
+  const cfPath = join(project.dir, CF_CONFIG);
+  if (!existsSync(cfPath) || isConfigIgnored({ ...project, file: { path: cfPath, text: "" } }))
+    return path;
+  const { deploy = "", ...others } = project.manifest?.scripts ?? {};
+  const scripts = [deploy, ...Object.values(others)].join("\n");
+  const tool = TOOL_COMMANDS.map((command) => command.exec(scripts)?.[1]).find(Boolean);
+  const isCf = tool ? tool === "cf" : getDependency(project.manifest, "cf") !== undefined;
+  return isCf ? cfPath : path;
 }
 
 /** @throws Error with a message for the user, if the configuration or `package.json` is malformed */
@@ -189,16 +213,24 @@ export function hasObject(project: Project, className: string): boolean {
 }
 
 /**
- * Whether the project's Wrangler is older than `version`. Uses the installed version, or else the version pinned in
- * `package.json`. Returns false if there is neither, because a new installation is assumed to be up to date.
+ * Whether the project's version of a package is older than `version`. Uses the installed version, or else the version
+ * pinned in `package.json`. Returns false if there is neither, because a new installation is assumed to be up to date.
  */
-export function hasWranglerBefore({ dir, manifest }: Project, version: string): boolean {
-  const pinned = /^[\d~].*|^\^3\..*/.exec(getDependency(manifest, "wrangler") ?? "")?.[0];
-  const wranglerVersion = installedVersion(dir, "wrangler") ?? pinned?.replace(/^\D|\.x$/g, "");
-  return (
-    wranglerVersion?.includes(".") === true &&
-    wranglerVersion.localeCompare(version, "en", { numeric: true }) < 0
-  );
+export function hasVersionBefore(
+  { dir, manifest }: Project,
+  name: "wrangler" | "hono",
+  version: string,
+): boolean {
+  const pinned = /^[\d~].*|^\^3\..*/.exec(getDependency(manifest, name) ?? "")?.[0];
+  // `~4.13.0` and `4.13.x` install the newest patch release.
+  const newest = pinned?.replace(/^~(\d+\.\d+).*|^(\d+\.\d+)(?:\.x)?$/, "$1$2.x");
+  const found = installedVersion(dir, name) ?? newest?.replace(/^\^|(?<=^\d+)\.x$/g, "");
+  return found?.includes(".") === true && found.localeCompare(version, "en", { numeric: true }) < 0;
+}
+
+/** False under `cf`, which brings its own runtime and reads its own configuration. */
+export function hasWranglerBefore(project: Project, version: string): boolean {
+  return !usesCf(project) && hasVersionBefore(project, "wrangler", version);
 }
 
 export function installedVersion(from: string, name: string): string | undefined {
