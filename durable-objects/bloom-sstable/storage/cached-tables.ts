@@ -29,10 +29,14 @@ export interface CachedTablesDeps {
   readonly redis: () => RedisPort;
   readonly cacheKey: (table: string, part: string) => string;
   readonly counts: PartCounts;
+  /** Called before each call to Redis, which is skipped if this returns false. */
+  readonly takeCall?: () => boolean;
 }
 
-export function cachedTables({ tables, redis, cacheKey, counts }: CachedTablesDeps): TableStorage {
+export function cachedTables(deps: CachedTablesDeps): TableStorage {
+  const { tables, redis, cacheKey, counts, takeCall = () => true } = deps;
   const tryRedis = async (...command: [string, ...RedisArgument[]]): Promise<RedisReply> => {
+    if (!takeCall()) return null;
     try {
       return await redis().command(command, { timeoutMs: TIMEOUT_MS, timeoutMaxMs: TIMEOUT_MS });
     } catch (error) {

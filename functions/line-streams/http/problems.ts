@@ -19,9 +19,9 @@ import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";
 import { SAME_REVISION, sameRevision } from "../../http/definition-revision.ts";
 import { defineProblems, type ProblemDetails } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
+import { PAYLOAD_BYTES_MAX } from "../../http/request/message.ts";
 import type { GroupName } from "../context.ts";
 import { BACKLOG_RETRY_MS, DELAYED_MESSAGES_MAX } from "../produce.ts";
-import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
 
 /** The problems specific to line-streams. */
 export const reject = defineProblems({

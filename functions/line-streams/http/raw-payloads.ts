@@ -5,7 +5,7 @@
  * `JSON.parse`.
  */
 import { endOfString } from "../../../shared/kernel/json/measure-json.ts";
-import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
+import { PAYLOAD_BYTES_MAX } from "../../http/request/message.ts";
 
 /** JSON may escape any letter of a name. */
 const PAYLOAD_NAME =

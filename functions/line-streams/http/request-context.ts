@@ -46,6 +46,11 @@ export function createContextWithDeadline(call: Caller, deadlineMs: number): Str
   return new RequestContext(call, deps.storesFor(deadlineMs));
 }
 
+/** Creates a context that reaches Redis through these stores. */
+export function createContextWithStores(call: Caller, stores: Stores): StreamsContext {
+  return new RequestContext(call, stores);
+}
+
 /** A class with getters, so that each request creates only what it uses. */
 class RequestContext implements StreamsContext {
   readonly #caller: Caller;

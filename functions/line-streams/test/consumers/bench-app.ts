@@ -1,8 +1,9 @@
 /** @module The Worker of `npm run bench -- --queue`. Its handlers wait until the whole backlog has been sent. */
+
+import { BATCH_MAX } from "../../../http/request/message.ts";
 import { patternsOf } from "../../../library/patterns-of.ts";
 import { consumers } from "../../consumers/index.ts";
 import { lineStreams } from "../../index.ts";
-import { BATCH_MAX } from "../../produce.ts";
 
 const CHECK_MS = 5;
 

@@ -4,9 +4,10 @@ import { withStoreClock } from "../../../../local/testing/stores/store-clock.ts"
 import { callerOperationId, MINUTE_KEY_PREFIX } from "../../../../shared/kernel/idempotency.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { routeCommand } from "../../../../shared/redis/routing.ts";
+import { DELAYED_MS_MAX } from "../../../http/request/message.ts";
 import { deleteTopic } from "../../delete.ts";
 import { fetchMessages, REPORT_NEXT_DUE } from "../../poll.ts";
-import { cancel, DELAYED_MS_MAX, produce } from "../../produce.ts";
+import { cancel, produce } from "../../produce.ts";
 import { readNextDueAtMs } from "../../stats.ts";
 import { ACK, type Calls, createCalls, GROUP, payloadsOf } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";

@@ -1,6 +1,6 @@
 import { exports } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { DELAYED_MS_MAX } from "../../produce.ts";
+import { DELAYED_MS_MAX } from "../../../http/request/message.ts";
 import { createHttpCalls } from "../http-calls.ts";
 
 const { call, newName, poll, topicWithGroup } = createHttpCalls(exports.default, inject("apiKey"));
