@@ -165,6 +165,22 @@ function withStore(use: (store: Fixture) => Promise<void>): Promise<void> {
   );
 }
 
+it("sets the alarm of an unfinished destroy again once it is over a minute late", () =>
+  withStore(async (store) => {
+    await store.fill();
+    await store.crashAt("before R2.list", store.destroy);
+    const setForMs = store.nowMs + 2_000;
+    store.nowMs = setForMs + 60_000;
+    await store.keys();
+    expect(await store.storage.getAlarm()).toBe(setForMs);
+    store.nowMs += 1;
+    await store.keys();
+    expect(await store.storage.getAlarm()).toBe(store.nowMs);
+    await store.runAlarm();
+    await store.runAlarm();
+    await store.expectFinished();
+  }));
+
 const STEPS = [
   "before R2.list",
   "after R2.list",

@@ -14,7 +14,17 @@ const APP = `
   import { patternsOf } from "../../../functions/library/patterns-of.ts";
   import { consumers } from "../../../functions/line-streams/consumers/index.ts";
   import { lineStreams } from "../../../functions/line-streams/index.ts";
+  import { bloomSstable } from "../../../functions/bloom-sstable/index.ts";
+  export { SstableStore } from "../../../durable-objects/index.ts";
+  const writeAndSend = (env, tenant, send) =>
+    patternsOf(bloomSstable)(env, { tenant }).store("shop").batch([{ put: { key: "row", value: 1 } }], { send });
+  /** The message waits in the store behind those for ten other topics. */
+  const countDown = (env, tenant, payload) => writeAndSend(env, tenant, [
+    ...Array.from({ length: 10 }, (_, at) => ({ topic: "other-" + at, payload })),
+    { topic: "countdown", key: "k", payload },
+  ]);
   export const StreamMonitor = consumers({
+    countdown: { next: ({ payload, tenant }, env) => payload > 0 && countDown(env, tenant, payload - 1) },
     jobs: {
       fast: {
         retryMs: 3_600_000,
@@ -29,7 +39,11 @@ const APP = `
     },
   });
   const caller = (c) => ({ tenant: c.req.header("Authorization").slice(7), scopes: ["read", "write", "admin"] });
-  export default new Hono().route("/line-streams", lineStreams({ caller }));`;
+  export default new Hono()
+    .route("/line-streams", lineStreams({ caller }))
+    .route("/bloom-sstable", bloomSstable({ caller }))
+    .post("/countdown/:tenant", async (c) => c.json(await countDown(c.env, c.req.param("tenant"), 3)))
+    .post("/send/:tenant", async (c) => c.json(await writeAndSend(c.env, c.req.param("tenant"), await c.req.json())));`;
 
 let worker: Miniflare;
 let url: string;
@@ -40,7 +54,10 @@ beforeAll(async () => {
   const app = {
     ...moduleWorker(withLongFirstAttempt(contents)),
     bindings: { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token },
-    durableObjects: { STREAM_MONITOR: { className: "StreamMonitor", useSQLite: true } },
+    durableObjects: {
+      STREAM_MONITOR: { className: "StreamMonitor", useSQLite: true },
+      SSTABLE_STORE: { className: "SstableStore", useSQLite: true },
+    },
   };
   worker = startMiniflare([app], QUIET);
   url = (await worker.ready).origin;
@@ -51,6 +68,32 @@ const newClient = (options = {}) =>
   createClient({ url, key: `t${crypto.randomUUID().slice(0, 8)}`, deadlineMs: 60_000, ...options });
 const retained = async (kv: Client) =>
   (await kv.topic("jobs").retained()).messages.map(({ payload }) => payload);
+
+describe("drain with stores that send", () => {
+  it("waits for a topic that does not exist yet, and for its handler's batches", async () => {
+    const key = `t${crypto.randomUUID().slice(0, 8)}`;
+    const kv = newClient({ key });
+    expect((await fetch(`${url}/countdown/${key}`, { method: "POST" })).status).toBe(200);
+    expect(await drain(kv, "countdown", { timeoutMs: 60_000 })).toEqual([]);
+    const { messages } = await kv.topic("countdown").retained();
+    expect(messages.map(({ payload }) => payload)).toEqual([3, 2, 1, 0]);
+    await expect(drain(kv, "typo")).rejects.toMatchObject({ code: "no_such_topic" });
+  });
+
+  it("names the store that cannot send", async () => {
+    const key = `t${crypto.randomUUID().slice(0, 8)}`;
+    const kv = newClient({ key });
+    const topic = kv.topic("full", { maxLength: 1, partitions: 1 });
+    await topic.group("stuck", {}).waiting();
+    await topic.send(1);
+    await topic.group("idle", { from: "latest" }).waiting();
+    const body = JSON.stringify([{ topic: "full", payload: 2 }]);
+    expect((await fetch(`${url}/send/${key}`, { method: "POST", body })).status).toBe(200);
+    await expect(drain(kv, "full", { group: "idle", timeoutMs: 300 })).rejects.toThrow(
+      'The store "shop" has 1 unsent messages',
+    );
+  });
+});
 
 describe("drain with fastForward", () => {
   it.for([undefined, "fast"])(

@@ -88,6 +88,16 @@ describe.for(recordedVersions())("the data of %s", (version) => {
     expect(await values.get("profile")).toBe("new");
   });
 
+  it("bloom-sstable sends the messages of a batch, and stays intact", async ({ expect }) => {
+    const users = kv.store("users");
+    const send = [{ topic: "visits", payload: "counted" }];
+    await users.batch([], { increments: [{ key: "visits" }], send });
+    await expect.poll(() => kv.topic("visits").retained()).toMatchObject({ messages: [{ payload: "counted" }] });
+    expect(await users.get("visits")).toBe(8);
+    const { data } = await kv.request("POST /bloom-sstable/stores/{store}/verify", { path: { store: "users" } });
+    expect(data).toMatchObject({ corrupt: [], cursor: null });
+  });
+
   it("cache-aside serves a cached value until it is forgotten", async ({ expect }) => {
     const price = () => kv.cached("price", () => 15, { ttlMs: 86_400_000 });
     expect(await price()).toBe(12);

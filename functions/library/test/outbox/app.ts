@@ -1,0 +1,216 @@
+/**
+ * @module
+ * A Worker whose stores a test can crash, damage and watch. Its clock can be put forward, and a store's alarm fires only
+ * when the test rings it, unless the store's name starts with `timed`.
+ */
+import { Hono } from "hono";
+import { LsmStore } from "../../../../durable-objects/bloom-sstable/lsm-store.ts";
+import { SstableStore as Base } from "../../../../durable-objects/bloom-sstable/sstable-store.ts";
+import { registeredSender, type TopicSender } from "../../../../shared/config/topic-sender.ts";
+import { bloomSstable } from "../../../bloom-sstable/index.ts";
+import { consumers } from "../../../line-streams/consumers/index.ts";
+import { storeSender } from "../../../line-streams/consumers/store-sender.ts";
+import { lineStreams } from "../../../line-streams/index.ts";
+import { depsFor } from "../../../runtime/deps.ts";
+import { tooling } from "../../../tooling/index.ts";
+
+interface Env {
+  readonly SSTABLE_STORE: DurableObjectNamespace<SstableStore>;
+}
+
+export const StreamMonitor = consumers({ handled: { group() {} } });
+
+/**
+ * What happens to the sends to a topic. `lost` is a send that is applied but whose every response is lost. The others
+ * wait, before or after the topic has the messages, until the fault is removed.
+ */
+type SendFault = "lost" | "hold-before" | "hold-after";
+
+const world = {
+  aheadMs: 0,
+  isHoldingAlarms: false,
+  /** By object name, like `sending`. */
+  alarms: new Map<string, number>(),
+  sending: new Map<string, Set<object>>(),
+  sendFaults: new Map<string, SendFault>(),
+  /** How many of the next requests to Redis are rejected, or lose their response. */
+  redis: { rejects: 0, loses: 0 },
+  /** What each call and alarm of a store has used. */
+  events: [] as ReturnType<typeof newEvent>[],
+  log: [] as string[],
+};
+
+const newEvent = (method: string) => ({ method, redis: 0, r2: 0, rowsWritten: 0, alarms: 0 });
+const currentEvent = () => world.events.at(-1) ?? newEvent("none");
+
+const machineNow = Date.now;
+Date.now = () => machineNow() + world.aheadMs;
+const record = (line: unknown) => void world.log.push(String(line));
+Object.assign(console, { warn: record, error: record });
+
+const realFetch = globalThis.fetch;
+Object.assign(globalThis, {
+  async fetch(to: string, init?: RequestInit) {
+    currentEvent().redis += 1;
+    if (world.redis.rejects-- > 0) return await realFetch(to, { ...init, headers: {} });
+    const response = await realFetch(to, init);
+    if (world.redis.loses-- <= 0) return response;
+    await response.text();
+    throw new Error("Network connection lost.");
+  },
+});
+
+const { removeOrphans } = LsmStore.prototype;
+/** This is the last step of an alarm's work. */
+LsmStore.prototype.removeOrphans = async function () {
+  while (world.isHoldingAlarms) await scheduler.wait(5);
+  await removeOrphans.call(this);
+};
+
+const objectNames = new WeakMap<object, string>();
+
+const faultySender: TopicSender = {
+  ...storeSender,
+  async send(host, send) {
+    const running = world.sending.get(objectNames.get(host.env) ?? "");
+    const fault = () => world.sendFaults.get(send.to.topic);
+    const hold = async (at: SendFault) => {
+      while (fault() === at) {
+        running?.delete(send);
+        await scheduler.wait(5);
+      }
+      running?.add(send);
+    };
+    await hold("hold-before");
+    const result = await storeSender.send(host, send);
+    await hold("hold-after");
+    running?.delete(send);
+    return fault() === "lost" ? { kind: "failed", code: "redis_unavailable" } : result;
+  },
+};
+registeredSender.sender = faultySender;
+
+function observe({ storage, id: { name = "" } }: DurableObjectState): void {
+  const exec = storage.sql.exec.bind(storage.sql);
+  const setAlarm = storage.setAlarm.bind(storage);
+  const isStore = name.includes("/");
+  if (isStore) world.events.push(newEvent("constructor"));
+  world.sending.set(name, new Set());
+  Object.assign(storage.sql, {
+    exec(query: string, ...bindings: unknown[]) {
+      const cursor = exec(query, ...bindings);
+      if (isStore) currentEvent().rowsWritten += cursor.rowsWritten;
+      return cursor;
+    },
+  });
+  Object.assign(storage, {
+    async setAlarm(atMs: number) {
+      if (isStore) currentEvent().alarms += 1;
+      world.alarms.set(name, atMs);
+      if (name.includes("/timed")) await setAlarm(atMs - world.aheadMs);
+    },
+  });
+}
+
+function countedBucket(bucket: R2Bucket): R2Bucket {
+  return new Proxy(bucket, {
+    get:
+      (_, method) =>
+      (...args: unknown[]) => {
+        currentEvent().r2 += 1;
+        return Reflect.apply(Reflect.get(bucket, method), bucket, args);
+      },
+  });
+}
+
+export class SstableStore extends Base {
+  constructor(ctx: DurableObjectState, env: { readonly SSTABLES?: R2Bucket }) {
+    const own = { ...env, SSTABLES: env.SSTABLES && countedBucket(env.SSTABLES) };
+    objectNames.set(own, ctx.id.name ?? "");
+    observe(ctx);
+    if (ctx.id.name?.includes("small"))
+      Reflect.apply(Reflect.get(ctx.storage.sql, "setMaxPageCountForTest"), ctx.storage.sql, [500]);
+    super(ctx, own);
+  }
+
+  async ring(): Promise<void> {
+    await this.alarm();
+  }
+
+  crash(): void {
+    world.sending.delete(this.ctx.id.name ?? "");
+    this.ctx.abort("crashed");
+  }
+
+  /** Returns the rows, or the message of the error. */
+  sql(query: string): string {
+    try {
+      return JSON.stringify([...this.ctx.storage.sql.exec(query).raw()]);
+    } catch (error) {
+      return JSON.stringify(String(error));
+    }
+  }
+}
+
+for (const method of ["alarm", "writeBatch", "get", "flush", "stats", "destroy"] as const) {
+  Reflect.set(SstableStore.prototype, method, function (this: SstableStore, ...args: unknown[]) {
+    // An event that has woken the object includes its constructor.
+    if (currentEvent().method === "constructor") currentEvent().method = method;
+    else world.events.push(newEvent(method));
+    return Reflect.apply(Base.prototype[method], this, args);
+  });
+}
+
+const controls = (env: Env) => ({
+  async settle() {
+    while ([...world.sending.values()].some(({ size }) => size > 0)) await scheduler.wait(2);
+  },
+  now: () => Date.now(),
+  pass(ms: number) {
+    world.aheadMs += ms;
+  },
+  alarm: (name: string) => world.alarms.get(name) ?? null,
+  holdAlarms(isHolding: boolean) {
+    world.isHoldingAlarms = isHolding;
+  },
+  loseAlarm: (name: string) => world.alarms.delete(name),
+  /** Lets time pass until the store's alarm is due, and runs it. Returns false if there is none. */
+  async ring(name: string) {
+    const atMs = world.alarms.get(name);
+    if (atMs === undefined) return false;
+    world.aheadMs += Math.max(0, atMs - Date.now());
+    world.alarms.delete(name);
+    await env.SSTABLE_STORE.getByName(name).ring();
+    return true;
+  },
+  async crash(name: string) {
+    await env.SSTABLE_STORE.getByName(name)
+      .crash()
+      .catch(() => {});
+  },
+  sql: async (name: string, query: string): Promise<unknown> =>
+    JSON.parse(await env.SSTABLE_STORE.getByName(name).sql(query)),
+  failSends(topic: string, fault: SendFault | null) {
+    if (fault === null) world.sendFaults.delete(topic);
+    else world.sendFaults.set(topic, fault);
+  },
+  failRedis: (faults: object) => Object.assign(world.redis, { rejects: 0, loses: 0 }, faults),
+  setSender(isRegistered: boolean) {
+    if (isRegistered) registeredSender.sender = faultySender;
+    else delete registeredSender.sender;
+  },
+  takeEvents: () => world.events.splice(0),
+  takeLog: () => world.log.splice(0),
+  takeMetrics: () =>
+    JSON.stringify(depsFor(env, { deadlineMs: 1, waitUntil() {} }).isolate.metrics.drain()),
+});
+
+const caller = () => ({ tenant: "main", scopes: ["read", "write"] as const });
+
+export const app = new Hono<{ Bindings: Env }>()
+  .route("/_kv", tooling({ patterns: [bloomSstable, lineStreams] }))
+  .route("/mounted/bloom-sstable", bloomSstable({ caller }))
+  .post("/control/:name", async (c) => {
+    const control = Reflect.get(controls(c.env), c.req.param("name"));
+    return Response.json((await control(...(await c.req.json()))) ?? null);
+  });

@@ -1,0 +1,138 @@
+/** Runs seeded mixes of batches and faults, and compares the topics with the batches that were applied. */
+import { describe, inject, it } from "vitest";
+import { useStarted } from "../../../../local/testing/stores/use-test-stores.ts";
+import { KvError } from "../../../../shared/client/index.ts";
+import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
+import { numbers, startApp, uniqueName } from "./fixture.ts";
+
+const STEPS = 100;
+const TENANTS = ["main", "acme"];
+const KEYS = ["a", "b"];
+const FULL_LENGTH = 6;
+const POLL = "POST /line-streams/topics/{topic}/groups/{group}/poll";
+const ACK = "POST /line-streams/topics/{topic}/groups/{group}/ack";
+
+const app = useStarted(
+  () => startApp({ redis: inject("redis") }),
+  (started) => started.stop(),
+);
+
+interface Payload {
+  /** The tenant, topic, store and key, within which the order is guaranteed. */
+  readonly line: string;
+  readonly number: number;
+}
+
+class History {
+  readonly expected: Record<string, number[]> = {};
+  readonly received: Record<string, number[]> = {};
+  readonly #random: () => number;
+  readonly #fullTopic = uniqueName("full");
+  readonly #topics = [uniqueName(), uniqueName(), this.#fullTopic];
+  readonly #stores = [...TENANTS, "main"].map((tenant) => ({
+    tenant,
+    ...app.openStore("store", tenant),
+  }));
+  readonly #retries: (() => Promise<unknown>)[] = [];
+  #number = 0;
+
+  constructor(seed: number) {
+    this.#random = seededRandom(seed);
+  }
+
+  #pick<Item>(items: readonly Item[]): Item {
+    return items[Math.floor(this.#random() * items.length)] as Item;
+  }
+
+  async createTopics(): Promise<void> {
+    for (const tenant of TENANTS) {
+      for (const topic of this.#topics) {
+        const definition = topic === this.#fullTopic ? { maxLength: FULL_LENGTH } : {};
+        await app.client({ tenant }).topic(topic, { partitions: 1, ...definition }).group("g", {}).waiting();
+      }
+    }
+  }
+
+  async step(): Promise<void> {
+    const store = this.#pick(this.#stores);
+    const topic = this.#pick(this.#topics);
+    const batch = () => this.#batch(store);
+    await this.#pick([
+      ...numbers(6).map(() => batch),
+      () => this.#pick([batch, ...this.#retries])(),
+      () => app.control("failSends", topic, this.#pick(["lost", "hold-before", "hold-after"])),
+      () => app.control("failSends", topic, null),
+      () => app.control("failRedis", this.#pick([{ loses: 1 }, { rejects: 1 }])).then(batch),
+      store.crash,
+      store.ring,
+      () => this.#consume(store.tenant, topic),
+      async () => {
+        await store.kv.request("POST /bloom-sstable/stores/{store}/compact", { path: store.path, body: {} });
+        await store.ring();
+      },
+    ])();
+    await app.settle();
+    await app.control("failRedis", {});
+  }
+
+  /** Only alarms and consumers run from here on. */
+  async finish(): Promise<void> {
+    for (const topic of this.#topics) await app.control("failSends", topic, null);
+    for (let rounds = 0, isBusy = true; isBusy && rounds < 200; rounds += 1) {
+      isBusy = false;
+      for (const store of this.#stores) isBusy = (await store.ring()) || isBusy;
+      for (const tenant of TENANTS) await this.#consume(tenant, this.#fullTopic);
+    }
+    for (const tenant of TENANTS) for (const topic of this.#topics) await this.#consume(tenant, topic);
+  }
+
+  async #batch({ db, tenant, path }: { tenant: string } & ReturnType<typeof app.openStore>) {
+    const send = numbers(this.#pick([1, 2, 5])).map(() => {
+      const [topic, key] = [this.#pick(this.#topics), this.#pick(KEYS)];
+      this.#number += 1;
+      const payload = { line: `${tenant} ${topic} ${path.store} ${key}`, number: this.#number };
+      return { topic, key, payload };
+    });
+    const ttlMs = this.#pick([undefined, 1_000, 600_000]);
+    const put = { key: `key-${this.#pick(numbers(12))}`, value: 1, ttlMs, ifAbsent: true };
+    const run = () => db.batch([{ put }], { send, idempotencyKey: `batch-${send[0]?.payload.number}` });
+    try {
+      await run();
+    } catch (error) {
+      if (error instanceof KvError && error.code === "precondition_failed") return;
+      throw error;
+    }
+    this.#retries.push(run);
+    for (const { payload } of send) add(this.expected, payload.line, payload);
+  }
+
+  async #consume(tenant: string, topic: string): Promise<void> {
+    const kv = app.client({ tenant });
+    const path = { topic, group: "g" };
+    for (;;) {
+      const { data, error } = await kv.request(POLL, { path, body: { consumer: "c", max: 100, waitMs: 0 } });
+      if (error) throw new Error(error.code);
+      if (data.messages.length === 0) return;
+      for (const message of data.messages) {
+        const payload = message.payload as Payload;
+        add(this.received, `${tenant} ${topic} ${payload.line.split(" ")[2]} ${message.key}`, payload);
+      }
+      await kv.request(ACK, { path, body: { receipts: data.messages.map(({ receipt }) => receipt) } });
+    }
+  }
+}
+
+function add(lines: Record<string, number[]>, line: string, { number }: Payload): void {
+  lines[line] = [...(lines[line] ?? []), number];
+}
+
+describe("a history of sending batches and faults", () => {
+  it.for([0, 1])("delivers the applied batches' messages once and in order, and no others (%i)", async (run, { expect }) => {
+    const history = new History(inject("propertySeed") + run);
+    await history.createTopics();
+    for (const _ of numbers(STEPS)) await history.step();
+    await history.finish();
+    expect(Object.values(history.expected).flat().length).toBeGreaterThan(20);
+    expect(history.received).toEqual(history.expected);
+  });
+});

@@ -1,0 +1,326 @@
+/** How committed messages leave a store, and what happens when they cannot. */
+import { afterEach, describe, inject, it } from "vitest";
+import { useStarted } from "../../../../local/testing/stores/use-test-stores.ts";
+import { messagesTo, numbers, startApp, uniqueName } from "./fixture.ts";
+
+const HOUR_MS = 3_600_000;
+const ROW = [{ put: { key: "row", value: 1 } }];
+const STORE = "/bloom-sstable/stores/{store}";
+
+const app = useStarted(
+  () => startApp({ redis: inject("redis") }),
+  (started) => started.stop(),
+);
+afterEach(async () => {
+  await app.control("failRedis", {});
+  await app.control("setSender", true);
+  await app.takeLog();
+});
+
+/** A topic whose group has not acknowledged the `maxLength` messages that it holds. */
+async function createFullTopic(maxLength = 1) {
+  const name = uniqueName("full");
+  const topic = app.client().topic(name, { maxLength, partitions: 1 });
+  await topic.group("g", {}).waiting();
+  await topic.sendAll(numbers(maxLength).map(() => ({ payload: "old" })));
+  const makeRoom = () =>
+    app.client().request("DELETE /line-streams/topics/{topic}/groups/{group}", { path: { topic: name, group: "g" } });
+  return { name, makeRoom };
+}
+
+/** A store with committed messages whose first send has failed. */
+async function withPending(payloads: readonly unknown[], prefix?: string) {
+  const [store, topic] = [app.openStore(prefix), uniqueName()];
+  await app.control("failRedis", { rejects: 1e9 });
+  await store.send(messagesTo(topic, payloads));
+  await app.control("failRedis", {});
+  return { store, topic };
+}
+
+describe("a batch's messages", () => {
+  it("leave at once and together, and then no alarm or request recurs", async ({ expect }) => {
+    const [store, topic] = [app.openStore(), "Orders é/1"];
+    await store.send(messagesTo(topic, ["first"]));
+    await app.takeEvents();
+    await store.send(messagesTo(topic, numbers(100)));
+    expect(await store.ringAll()).toBe(1);
+    expect(await app.takeEvents()).toMatchObject([
+      { method: "writeBatch", redis: 1 },
+      { method: "alarm", redis: 0, rowsWritten: 0, alarms: 0 },
+    ]);
+    expect(await store.payloads(topic)).toEqual(["first", ...numbers(100)]);
+    expect(await store.outbox()).toEqual([]);
+  });
+
+  it("cost a batch without them nothing", async ({ expect }) => {
+    const store = app.openStore();
+    const plainBatch = async () => {
+      await app.takeEvents();
+      await store.db.batch(ROW, { send: [] });
+      return await app.takeEvents();
+    };
+    const cost = [{ method: "writeBatch", redis: 0, r2: 0, rowsWritten: 1, alarms: 0 }];
+    await plainBatch();
+    expect(await plainBatch()).toEqual(cost);
+    expect(await store.sql("SELECT * FROM outbox")).toContain("no such table");
+    await store.send(messagesTo(uniqueName(), [1]));
+    expect(await plainBatch()).toEqual(cost);
+  });
+
+  it("are retried as the same group after a lost response and a crash", async ({ expect }) => {
+    const [store, topic] = [app.openStore(), uniqueName()];
+    await app.control("failSends", topic, "lost");
+    await store.send(messagesTo(topic, numbers(3)));
+    await store.send(messagesTo(topic, numbers(2, 3)));
+    await store.ring();
+    await store.crash();
+    await app.control("failSends", topic, null);
+    await store.ringAll();
+    expect(await store.payloads(topic)).toEqual(numbers(5));
+  });
+
+  it("are split into groups of 1 MiB", async ({ expect }) => {
+    const { store, topic } = await withPending([0]);
+    for (const _ of numbers(2)) await store.send(messagesTo(topic, Array(10).fill("x".repeat(65_000))));
+    await app.takeEvents();
+    await store.ringAll();
+    expect(await store.kv.topic(topic).stats()).toMatchObject({ length: 21 });
+    // The ID of each group's first message is part of its idempotency key, which Redis retains.
+    const { url, token } = inject("redis");
+    const body = JSON.stringify(["KEYS", `*${topic}*outbox-*`]);
+    const response = await fetch(url, { method: "POST", headers: { Authorization: `Bearer ${token}` }, body });
+    const { result } = (await response.json()) as { result: string[] };
+    expect(result.map((key) => key.split("-").at(-1)).sort()).toEqual(["1", "16", "4"]);
+  });
+
+  it("wait for their own due times, which count from the commit", async ({ expect }) => {
+    const [store, topic] = [app.openStore(), uniqueName()];
+    const batch = (delayMs: number) =>
+      store.db.batch(ROW, { idempotencyKey: "once", send: [{ topic, payload: "later", delayMs }, { topic, payload: "now" }] });
+    await app.control("failRedis", { rejects: 1e9 });
+    const beforeMs = await app.control<number>("now");
+    const written = await batch(2 * HOUR_MS);
+    const afterMs = await app.control<number>("now");
+    await app.settle();
+    expect(await store.outbox()).toMatchObject([{ topic, messages: 2 }]);
+    await app.control("pass", HOUR_MS);
+    expect(await batch(HOUR_MS)).toEqual(written);
+    await app.control("failRedis", {});
+    await store.ringAll();
+    expect(await store.payloads(topic)).toEqual(["now"]);
+    const { messages } = await store.kv.topic(topic).delayed();
+    expect(messages).toMatchObject([{ payload: "later" }]);
+    expect(messages[0]?.deliverAt).toBeGreaterThanOrEqual(beforeMs + 2 * HOUR_MS);
+    expect(messages[0]?.deliverAt).toBeLessThanOrEqual(afterMs + 2 * HOUR_MS);
+  });
+
+  it("survive clear, and are not listed among the keys that a backup reads", async ({ expect }) => {
+    const { store, topic } = await withPending([1]);
+    expect((await store.db.list()).items).toMatchObject([{ key: "row" }]);
+    await store.db.clear();
+    await store.ringAll();
+    expect(await store.payloads(topic)).toEqual([1]);
+  });
+});
+
+describe("a topic that takes no messages", () => {
+  it("holds up no other, whether it is full or hangs", async ({ expect }) => {
+    const [store, full, hanging, healthy] = [app.openStore(), await createFullTopic(), uniqueName(), uniqueName()];
+    await app.control("failSends", hanging, "hold-before");
+    await store.send([...messagesTo(full.name, [1, 2]), ...messagesTo(hanging, [1])]);
+    for (const payload of numbers(2)) await store.send(messagesTo(healthy, [payload]));
+    expect(await store.payloads(healthy)).toEqual(numbers(2));
+    expect(await store.outbox()).toMatchObject([
+      { topic: full.name, messages: 2, error: "backlog_full" },
+      { topic: hanging, messages: 1, error: null },
+    ]);
+    await app.control("failSends", hanging, null);
+  });
+
+  it("gets a group that exceeds its maxLength in parts", async ({ expect }) => {
+    const [store, full] = [app.openStore(), await createFullTopic(4)];
+    await full.makeRoom();
+    await store.send(messagesTo(full.name, numbers(30)));
+    await store.ringAll();
+    expect(await store.payloads(full.name)).toEqual(numbers(4, 26));
+    expect(await app.takeLog()).toBe("");
+  });
+
+  it("is logged, listed and retried every minute, and raises the alert after five", async ({ expect }) => {
+    const [store, full] = [app.openStore(), await createFullTopic()];
+    await store.send(messagesTo(full.name, [1]));
+    expect(await app.takeLog()).toContain(
+      `${store.path.store} could not send to the topic "${full.name}", and will retry (backlog_full)`,
+    );
+    await app.control("pass", 150_000);
+    await store.ring();
+    expect(await app.control("takeMetrics")).not.toContain("outbox_stalled");
+    await app.control("pass", 150_000);
+    await store.ring();
+    expect(await app.control("takeMetrics")).toContain("outbox_stalled");
+    await store.ring();
+    expect(await store.alarmInMs()).toBeLessThanOrEqual(60_000);
+    await app.control("failSends", full.name, "hold-before");
+    await store.crash();
+    const [pending] = (await store.outbox()) ?? [];
+    expect(pending).toMatchObject({ topic: full.name, messages: 1, error: "backlog_full" });
+    expect(pending?.oldestMs).toBeGreaterThanOrEqual(300_000);
+    await full.makeRoom();
+    await app.control("failSends", full.name, null);
+    await expect.poll(() => store.payloads(full.name)).toEqual([1]);
+  });
+
+  it("makes the 101st topic reject its batch", async ({ expect }) => {
+    const [store, prefix] = [app.openStore(), uniqueName()];
+    const to = (topic: number) => messagesTo(`${prefix}-${topic}`, [1]);
+    for (const topic of numbers(3)) await app.control("failSends", `${prefix}-${topic}`, "hold-before");
+    await store.send(numbers(100).flatMap(to));
+    const send = [...to(0), ...to(100)];
+    await expect(store.db.batch([{ put: { key: "new", value: 1 } }], { send })).rejects.toMatchObject({
+      code: "outbox_full",
+      outcome: "not_applied",
+      problem: { topic: `${prefix}-100` },
+    });
+    expect(await store.db.get("new")).toBeNull();
+    await store.send(to(0));
+    expect((await store.outbox())?.filter(({ messages }) => messages > 1)).toMatchObject([{ messages: 2 }]);
+    await store.crash();
+  });
+
+  it("keeps its messages while the Worker lacks consumers()", async ({ expect }) => {
+    const { store, topic } = await withPending([1]);
+    await app.control("setSender", false);
+    await app.control("pass", 10_000);
+    await store.ring();
+    expect(await store.outbox()).toMatchObject([{ error: "not_configured" }]);
+    expect(await app.takeLog()).toContain("will retry (not_configured)");
+    await app.control("setSender", true);
+    await store.ringAll();
+    expect(await store.payloads(topic)).toEqual([1]);
+  });
+});
+
+describe("the alarm", () => {
+  it("sends after a crash although nobody calls the store, even if it is full or damaged", async ({ expect }) => {
+    const topic = uniqueName();
+    const [quiet, full, damaged] = [app.openStore("timed"), app.openStore("timed-small"), app.openStore("timed")];
+    await app.control("failSends", topic, "hold-before");
+    await quiet.send(messagesTo(topic, ["quiet"]));
+    await damaged.send(messagesTo(topic, ["damaged"]));
+    await damaged.sql("UPDATE wal SET bytes = x'00', keys = x'00'");
+    await full.send(messagesTo(topic, ["full"]));
+    await full.send(messagesTo(topic, ["full 2", "full 3"]));
+    for (const bytes of [100_000, 3_000]) {
+      let result: unknown = [];
+      while (Array.isArray(result))
+        result = await full.sql(`INSERT INTO ops (until_ms, known) SELECT 9e15, zeroblob(${bytes})`);
+      expect(result).toContain("full");
+    }
+    for (const store of [quiet, full, damaged]) await store.crash();
+    await app.control("failSends", topic, null);
+    await expect
+      .poll(async () => (await quiet.payloads(topic).catch(() => [])).sort())
+      .toEqual(["damaged", "full", "full 2", "full 3", "quiet"]);
+    await expect(damaged.db.get("row")).rejects.toMatchObject({ code: "corrupt" });
+    await expect(full.db.set("new", "x".repeat(50_000))).rejects.toMatchObject({ code: "store_full" });
+  });
+
+  it("stays set for the messages while compaction and expiry use it too", async ({ expect }) => {
+    const [store, full] = [app.openStore(), await createFullTopic()];
+    await store.db.set("expiring", 1, { ttlMs: HOUR_MS });
+    await store.send(messagesTo(full.name, [1]));
+    await store.db.delete("row");
+    await store.kv.request(`POST ${STORE}/compact`, { path: store.path, body: {} });
+    for (const _ of numbers(3)) {
+      await store.ring();
+      expect(await store.alarmInMs()).toBeLessThanOrEqual(60_000);
+    }
+    await full.makeRoom();
+    while ((await store.outbox())?.length !== 0) expect(await store.ring()).toBe(true);
+    if ((await store.alarmInMs()) <= 60_000) await store.ring();
+    expect(await store.alarmInMs()).toSatisfy((ms: number) => ms > HOUR_MS / 2 && ms < 2 * HOUR_MS);
+  });
+
+  it("is set by a commit during a running alarm", async ({ expect }) => {
+    const [store, topic] = [app.openStore(), uniqueName()];
+    await store.db.set("expiring", 1, { ttlMs: HOUR_MS });
+    await store.kv.request(`POST ${STORE}/compact`, { path: store.path, body: {} });
+    await app.control("failSends", topic, "hold-before");
+    await app.control("holdAlarms", true);
+    const ringing = store.ring();
+    await expect.poll(store.alarmInMs).toBe(Infinity);
+    await store.send(messagesTo(topic, [1]));
+    await app.control("holdAlarms", false);
+    await ringing;
+    expect(await store.alarmInMs()).toBeLessThanOrEqual(5_000);
+    await store.crash();
+    await app.control("failSends", topic, null);
+    await store.ringAll();
+    expect(await store.payloads(topic)).toEqual([1]);
+  });
+
+  it("is set again by any call once it is over a minute late", async ({ expect }) => {
+    const { store, topic } = await withPending([1]);
+    await store.loseAlarm();
+    await app.control("pass", 120_000);
+    await store.db.get("row");
+    await store.ringAll();
+    expect(await store.payloads(topic)).toEqual([1]);
+  });
+
+  it("is not needed after a rollback has consumed it, because the next call sends", async ({ expect }) => {
+    const { store, topic } = await withPending([1]);
+    await store.crash();
+    await store.loseAlarm();
+    await store.db.get("row");
+    await app.settle();
+    expect(await store.payloads(topic)).toEqual([1]);
+  });
+});
+
+describe("a damaged message", () => {
+  it.for([
+    ["payload", "message = CAST(replace(CAST(message AS TEXT), 'second', 'secomd') AS BLOB)", ["first"]],
+    ["position", "position = 9223372036854775807", ["first", "third"]],
+    ["lane", "lane = CAST(lane || x'ff' AS BLOB)", ["first", "third"]],
+  ] as const)("is reported and never sent (%s)", async ([, damage, sent], { expect }) => {
+    const { store, topic } = await withPending(["first"]);
+    await store.send(messagesTo(topic, ["second", "third"]));
+    expect(await store.sql(`UPDATE outbox SET ${damage} WHERE position = 2`)).toEqual([]);
+    await store.crash();
+    await store.ring();
+    expect(await store.payloads(topic)).toEqual(sent);
+    expect(await store.outbox()).toMatchObject([{ error: "corrupt" }]);
+    const { data } = await store.kv.request(`POST ${STORE}/verify`, { path: store.path });
+    expect(data?.corrupt).toMatchObject([{ table: "outbox" }]);
+    await store.kv.request(`POST ${STORE}/compact`, { path: store.path, body: { dropDamage: true } });
+    await store.ringAll();
+    expect(await store.payloads(topic)).toEqual(["first", "third"]);
+    expect(await app.takeLog()).toContain("dropped a damaged message");
+  });
+});
+
+describe("destroy", () => {
+  it("first sends what it can, whatever its backoff, and logs what it drops", async ({ expect }) => {
+    const full = await createFullTopic();
+    const { store, topic } = await withPending([1]);
+    await store.send(messagesTo(full.name, [1, 2]));
+    await store.db.destroy();
+    expect(await store.payloads(topic)).toEqual([1]);
+    expect(await app.takeLog()).toContain(`destroyed with 2 unsent messages for the topic "${full.name}"`);
+    await full.makeRoom();
+    await store.ring();
+    expect(await store.payloads(full.name)).toEqual(["old"]);
+  });
+
+  it("keeps a running send from creating the topic afterwards", async ({ expect }) => {
+    const [store, topic] = [app.openStore(), uniqueName()];
+    await app.control("failSends", topic, "hold-before");
+    await store.send(messagesTo(topic, [1]));
+    await store.db.destroy();
+    await app.takeLog();
+    await app.control("failSends", topic, null);
+    await expect.poll(app.takeLog).toContain("bloom-sstable.send");
+    await expect(store.kv.topic(topic).stats()).rejects.toMatchObject({ code: "no_such_topic" });
+  });
+});
