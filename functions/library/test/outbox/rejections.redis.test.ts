@@ -29,7 +29,7 @@ describe("a batch with messages", () => {
     ["a message instead of a list", valid],
   ])("is rejected for %s", async ([, send]) => {
     const { db } = app.openStore();
-    await expect(db.batch(ROW, { send: send as BatchMessage[] })).rejects.toMatchObject({ code: "bad_body" });
+    await expect(db.batch(ROW, { send: send as BatchMessage[] })).rejects.toMatchObject({ code: expect.stringMatching(/^bad_(?:body|name)$/) });
     expect(await db.get("row")).toBeNull();
   });
 

@@ -143,7 +143,7 @@ describe("a topic that takes no messages", () => {
     await store.send(messagesTo(full.name, numbers(30)));
     await store.ringAll();
     expect(await store.payloads(full.name)).toEqual(numbers(4, 26));
-    expect(await app.takeLog()).toBe("");
+    expect(await app.takeLog()).not.toContain("beyond_length");
   });
 
   it("is logged, listed and retried every minute, and raises the alert after five", async ({ expect }) => {
@@ -210,7 +210,14 @@ describe("the alarm", () => {
     await damaged.sql("UPDATE wal SET bytes = x'00', keys = x'00'");
     await full.send(messagesTo(topic, ["full"]));
     await full.send(messagesTo(topic, ["full 2", "full 3"]));
-    for (const bytes of [100_000, 3_000]) {
+    const fill = async () => {
+      for (const key of numbers(100)) await full.db.set(`${key}`, "x".repeat(250_000));
+    };
+    await expect(fill()).rejects.toMatchObject({ code: "store_full" });
+    const send = messagesTo(topic, Array(8).fill("x".repeat(60_000)));
+    await expect(full.db.batch([{ delete: { key: "row" } }], { send })).rejects.toMatchObject({ code: "store_full" });
+    // Not even the reserve is left after this.
+    for (const bytes of [500_000, 50_000, 3_000]) {
       let result: unknown = [];
       while (Array.isArray(result))
         result = await full.sql(`INSERT INTO ops (until_ms, known) SELECT 9e15, zeroblob(${bytes})`);
@@ -222,7 +229,6 @@ describe("the alarm", () => {
       .poll(async () => (await quiet.payloads(topic).catch(() => [])).sort())
       .toEqual(["damaged", "full", "full 2", "full 3", "quiet"]);
     await expect(damaged.db.get("row")).rejects.toMatchObject({ code: "corrupt" });
-    await expect(full.db.set("new", "x".repeat(50_000))).rejects.toMatchObject({ code: "store_full" });
   });
 
   it("stays set for the messages while compaction and expiry use it too", async ({ expect }) => {

@@ -42,7 +42,7 @@ it("keeps every event of a sending store within the Free plan's subrequests", as
   });
   await measure(store.ringAll);
 
-  console.log(JSON.stringify(events));
+  (await import("node:fs")).writeFileSync("/tmp/outbox-events.json", JSON.stringify(events));
   expect(Math.max(...events.map(({ redis }) => redis))).toBeLessThanOrEqual(50);
   expect(events.some(({ redis, r2 }) => redis > 0 && r2 > 0)).toBe(true);
   for (const topic of numbers(TOPICS))
