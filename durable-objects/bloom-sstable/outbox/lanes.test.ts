@@ -1,7 +1,14 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import type { BatchMessage } from "../write-types.ts";
-import { LANE_BYTES_MAX, LANE_MESSAGES_MAX, LaneQuota, type LaneSize, laneOf, PENDING_TOPICS_MAX } from "./lanes.ts";
+import {
+  LANE_BYTES_MAX,
+  LANE_MESSAGES_MAX,
+  LaneQuota,
+  type LaneSize,
+  laneOf,
+  PENDING_TOPICS_MAX,
+} from "./lanes.ts";
 import { OutboxRows } from "./outbox-rows.ts";
 
 const to = (topic: string, { bytes = 1, delayMs = 0 } = {}): BatchMessage => ({
@@ -31,7 +38,10 @@ describe("the quota of one commit", () => {
 
   it("counts stored and staged topics, each once", ({ expect }) => {
     const rows = new OutboxRows(nodeSql());
-    rows.keep(Array.from({ length: PENDING_TOPICS_MAX - 1 }, (_, at) => to(`t${at}`)), 0);
+    rows.keep(
+      Array.from({ length: PENDING_TOPICS_MAX - 1 }, (_, at) => to(`t${at}`)),
+      0,
+    );
     const quota = new LaneQuota(rows);
     expect(quota.reserve([to("x"), to("y")])).toBe("y");
     expect(quota.reserve([to("y"), to("t0", { delayMs: 1 })])).toBeNull();

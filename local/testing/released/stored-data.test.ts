@@ -92,9 +92,13 @@ describe.for(recordedVersions())("the data of %s", (version) => {
     const users = kv.store("users");
     const send = [{ topic: "visits", payload: "counted" }];
     await users.batch([], { increments: [{ key: "visits" }], send });
-    await expect.poll(() => kv.topic("visits").retained()).toMatchObject({ messages: [{ payload: "counted" }] });
+    await expect
+      .poll(() => kv.topic("visits").retained())
+      .toMatchObject({ messages: [{ payload: "counted" }] });
     expect(await users.get("visits")).toBe(8);
-    const { data } = await kv.request("POST /bloom-sstable/stores/{store}/verify", { path: { store: "users" } });
+    const { data } = await kv.request("POST /bloom-sstable/stores/{store}/verify", {
+      path: { store: "users" },
+    });
     expect(data).toMatchObject({ corrupt: [], cursor: null });
   });
 

@@ -129,7 +129,11 @@ export class SstableStore extends Base {
     objectNames.set(own, ctx.id.name ?? "");
     observe(ctx);
     if (ctx.id.name?.includes("small"))
-      Reflect.apply(Reflect.get(ctx.storage.sql, "setMaxPageCountForTest"), ctx.storage.sql, [3_000]);
+      Reflect.apply(
+        Reflect.get(ctx.storage.sql, "setMaxPageCountForTest"),
+        ctx.storage.sql,
+        [3_000],
+      );
     super(ctx, own);
   }
 

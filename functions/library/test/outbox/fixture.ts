@@ -1,7 +1,12 @@
 /** @module Starts `app.ts` in its own workerd, and drives it. */
-import { bundleSource } from "../../../../local/testing/processes/bundle-source.ts";
-import { moduleWorker, QUIET, startMiniflare } from "../../../../local/testing/processes/miniflare.ts";
+
 import { keyHash } from "../../../../local/stack/supervisor/secrets.ts";
+import { bundleSource } from "../../../../local/testing/processes/bundle-source.ts";
+import {
+  moduleWorker,
+  QUIET,
+  startMiniflare,
+} from "../../../../local/testing/processes/miniflare.ts";
 import { type BatchMessage, createClient } from "../../../../shared/client/index.ts";
 
 const KEYS = {
@@ -32,9 +37,12 @@ export interface StoreEvent {
 export type App = Awaited<ReturnType<typeof startApp>>;
 
 export async function startApp({ redis, hasMonitor = true, hasBucket, owner }: AppOptions) {
-  bundle ??= bundleSource('export { app as default, SstableStore, StreamMonitor } from "./app.ts";', {
-    dir: import.meta.dirname,
-  });
+  bundle ??= bundleSource(
+    'export { app as default, SstableStore, StreamMonitor } from "./app.ts";',
+    {
+      dir: import.meta.dirname,
+    },
+  );
   const code = await bundle;
   const instance = `i${crypto.randomUUID().slice(0, 8)}`;
   const keys = Object.entries(KEYS).map(([id, scopes]) => {
@@ -75,8 +83,9 @@ export async function startApp({ redis, hasMonitor = true, hasBucket, owner }: A
     const init = { method: "POST", body: JSON.stringify(args) };
     return (await (await fetch(`${origin}/control/${name}`, init)).json()) as Result;
   };
-  const client = (options: { readonly key?: string; readonly tenant?: string; url?: string } = {}) =>
-    createClient({ url: `${origin}/_kv`, key: "operator", deadlineMs: 60_000, ...options });
+  const client = (
+    options: { readonly key?: string; readonly tenant?: string; url?: string } = {},
+  ) => createClient({ url: `${origin}/_kv`, key: "operator", deadlineMs: 60_000, ...options });
   /** Resolves when no send is running, except those that a fault holds. */
   const settle = () => control("settle");
 
@@ -107,7 +116,8 @@ export async function startApp({ redis, hasMonitor = true, hasBucket, owner }: A
         throw new Error("The alarm keeps recurring.");
       },
       alarmInMs: async () =>
-        ((await control<number | null>("alarm", name)) ?? Infinity) - (await control<number>("now")),
+        ((await control<number | null>("alarm", name)) ?? Infinity) -
+        (await control<number>("now")),
       loseAlarm: () => control("loseAlarm", name),
       crash: () => control("crash", name),
       sql: (query: string) => control("sql", name, query),
@@ -118,7 +128,8 @@ export async function startApp({ redis, hasMonitor = true, hasBucket, owner }: A
       /** The payloads in a topic, by partition and in order. */
       async payloads(topic: string) {
         const payloads: unknown[] = [];
-        for await (const { payload } of kv.topic(topic).retained({ limit: 100 })) payloads.push(payload);
+        for await (const { payload } of kv.topic(topic).retained({ limit: 100 }))
+          payloads.push(payload);
         return payloads;
       },
     };

@@ -48,7 +48,11 @@ class History {
     for (const tenant of TENANTS) {
       for (const topic of this.#topics) {
         const definition = topic === this.#fullTopic ? { maxLength: FULL_LENGTH } : {};
-        await app.client({ tenant }).topic(topic, { partitions: 1, ...definition }).group("g", {}).waiting();
+        await app
+          .client({ tenant })
+          .topic(topic, { partitions: 1, ...definition })
+          .group("g", {})
+          .waiting();
       }
     }
   }
@@ -67,7 +71,10 @@ class History {
       store.ring,
       () => this.#consume(store.tenant, topic),
       async () => {
-        await store.kv.request("POST /bloom-sstable/stores/{store}/compact", { path: store.path, body: {} });
+        await store.kv.request("POST /bloom-sstable/stores/{store}/compact", {
+          path: store.path,
+          body: {},
+        });
         await store.ring();
       },
     ])();
@@ -83,7 +90,8 @@ class History {
       for (const store of this.#stores) isBusy = (await store.ring()) || isBusy;
       for (const tenant of TENANTS) await this.#consume(tenant, this.#fullTopic);
     }
-    for (const tenant of TENANTS) for (const topic of this.#topics) await this.#consume(tenant, topic);
+    for (const tenant of TENANTS)
+      for (const topic of this.#topics) await this.#consume(tenant, topic);
   }
 
   async #batch({ db, tenant, path }: { tenant: string } & ReturnType<typeof app.openStore>) {
@@ -95,7 +103,8 @@ class History {
     });
     const ttlMs = this.#pick([undefined, 1_000, 600_000]);
     const put = { key: `key-${this.#pick(numbers(12))}`, value: 1, ttlMs, ifAbsent: true };
-    const run = () => db.batch([{ put }], { send, idempotencyKey: `batch-${send[0]?.payload.number}` });
+    const run = () =>
+      db.batch([{ put }], { send, idempotencyKey: `batch-${send[0]?.payload.number}` });
     try {
       await run();
     } catch (error) {
@@ -110,14 +119,24 @@ class History {
     const kv = app.client({ tenant });
     const path = { topic, group: "g" };
     for (;;) {
-      const { data, error } = await kv.request(POLL, { path, body: { consumer: "c", max: 100, waitMs: 0 } });
+      const { data, error } = await kv.request(POLL, {
+        path,
+        body: { consumer: "c", max: 100, waitMs: 0 },
+      });
       if (error) throw new Error(error.code);
       if (data.messages.length === 0) return;
       for (const message of data.messages) {
         const payload = message.payload as Payload;
-        add(this.received, `${tenant} ${topic} ${payload.line.split(" ")[2]} ${message.key}`, payload);
+        add(
+          this.received,
+          `${tenant} ${topic} ${payload.line.split(" ")[2]} ${message.key}`,
+          payload,
+        );
       }
-      await kv.request(ACK, { path, body: { receipts: data.messages.map(({ receipt }) => receipt) } });
+      await kv.request(ACK, {
+        path,
+        body: { receipts: data.messages.map(({ receipt }) => receipt) },
+      });
     }
   }
 }
@@ -127,12 +146,15 @@ function add(lines: Record<string, number[]>, line: string, { number }: Payload)
 }
 
 describe("a history of sending batches and faults", () => {
-  it.for([0, 1])("delivers the applied batches' messages once and in order, and no others (%i)", async (run, { expect }) => {
-    const history = new History(inject("propertySeed") + run);
-    await history.createTopics();
-    for (const _ of numbers(STEPS)) await history.step();
-    await history.finish();
-    expect(Object.values(history.expected).flat().length).toBeGreaterThan(20);
-    expect(history.received).toEqual(history.expected);
-  });
+  it.for([0, 1])(
+    "delivers the applied batches' messages once and in order, and no others (%i)",
+    async (run, { expect }) => {
+      const history = new History(inject("propertySeed") + run);
+      await history.createTopics();
+      for (const _ of numbers(STEPS)) await history.step();
+      await history.finish();
+      expect(Object.values(history.expected).flat().length).toBeGreaterThan(20);
+      expect(history.received).toEqual(history.expected);
+    },
+  );
 });

@@ -29,12 +29,16 @@ describe("a batch with messages", () => {
     ["a message instead of a list", valid],
   ])("is rejected for %s", async ([, send]) => {
     const { db } = app.openStore();
-    await expect(db.batch(ROW, { send: send as BatchMessage[] })).rejects.toMatchObject({ code: expect.stringMatching(/^bad_(?:body|name)$/) });
+    await expect(db.batch(ROW, { send: send as BatchMessage[] })).rejects.toMatchObject({
+      code: expect.stringMatching(/^bad_(?:body|name)$/),
+    });
     expect(await db.get("row")).toBeNull();
   });
 
   it("is rejected if it writes nothing", async () => {
-    await expect(app.openStore().db.batch([], { send: [valid] })).rejects.toMatchObject({ code: "bad_body" });
+    await expect(app.openStore().db.batch([], { send: [valid] })).rejects.toMatchObject({
+      code: "bad_body",
+    });
   });
 
   it("needs a payload over HTTP, and keeps its numbers exact", async () => {
@@ -49,13 +53,16 @@ describe("a batch with messages", () => {
     expect((await post("")).status).toBe(400);
     expect((await post(',"payload":[9007199254740993,1.0]')).status).toBe(200);
     await app.settle();
-    const listed = await fetch(`${app.origin}/_kv/line-streams/topics/${topic}/messages`, { headers });
+    const listed = await fetch(`${app.origin}/_kv/line-streams/topics/${topic}/messages`, {
+      headers,
+    });
     expect(await listed.text()).toContain("[9007199254740993,1.0]");
   });
 
   it("does not share its idempotency key with one that sends something else", async () => {
     const { db } = app.openStore();
-    const batch = (payloads: number[]) => db.batch(ROW, { idempotencyKey: "once", send: messagesTo("orders", payloads) });
+    const batch = (payloads: number[]) =>
+      db.batch(ROW, { idempotencyKey: "once", send: messagesTo("orders", payloads) });
     await batch([1]);
     for (const payloads of [[2], []])
       await expect(batch(payloads)).rejects.toMatchObject({ code: "idempotency_mismatch" });
@@ -68,15 +75,22 @@ describe("a caller that may write the store", () => {
     ["a mounted route", () => app.client({ url: `${app.origin}/mounted` })],
   ] as const)("cannot send through %s", async ([, createClient]) => {
     const [db, topic] = [createClient().store(uniqueName()), uniqueName()];
-    await expect(db.batch(ROW, { send: messagesTo(topic, [1]) })).rejects.toMatchObject({ code: "missing_scope" });
+    await expect(db.batch(ROW, { send: messagesTo(topic, [1]) })).rejects.toMatchObject({
+      code: "missing_scope",
+    });
     expect(await db.get("row")).toBeNull();
     await db.batch(ROW);
-    await expect(app.client().topic(topic).stats()).rejects.toMatchObject({ code: "no_such_topic" });
+    await expect(app.client().topic(topic).stats()).rejects.toMatchObject({
+      code: "no_such_topic",
+    });
   });
 
   it("can send with both scopes", async () => {
     const topic = uniqueName();
-    await app.client({ key: "store-and-topics" }).store(uniqueName()).batch(ROW, { send: messagesTo(topic, [1]) });
+    await app
+      .client({ key: "store-and-topics" })
+      .store(uniqueName())
+      .batch(ROW, { send: messagesTo(topic, [1]) });
     await app.settle();
     expect(await app.openStore().payloads(topic)).toEqual([1]);
   });
@@ -90,7 +104,9 @@ describe("the Worker that owns the store", () => {
   const notConfigured = (cause: string) => ({
     code: "not_configured",
     outcome: "not_applied",
-    message: expect.stringMatching(`exports SstableStore needs Redis and consumers\\(\\).*${cause}`),
+    message: expect.stringMatching(
+      `exports SstableStore needs Redis and consumers\\(\\).*${cause}`,
+    ),
   });
   const send = (to: App) => to.openStore().db.batch(ROW, { send: messagesTo("handled", [1]) });
 
@@ -98,12 +114,15 @@ describe("the Worker that owns the store", () => {
     ["Redis", { redis: null }, "UPSTASH_REDIS_REST_URL"],
     ["StreamMonitor", { redis, hasMonitor: false }, "STREAM_MONITOR is not bound"],
     ["the caller's INSTANCE", { redis, owner: { instance: "other" } }, "INSTANCE differs"],
-  ] as const)("needs %s, or the store is not even created", async ([, options, cause], { onTestFinished }) => {
-    const lacking = await startApp(options);
-    onTestFinished(lacking.stop);
-    await expect(send(lacking)).rejects.toMatchObject(notConfigured(cause));
-    expect((await lacking.client().stores()).stores).toEqual([]);
-  });
+  ] as const)(
+    "needs %s, or the store is not even created",
+    async ([, options, cause], { onTestFinished }) => {
+      const lacking = await startApp(options);
+      onTestFinished(lacking.stop);
+      await expect(send(lacking)).rejects.toMatchObject(notConfigured(cause));
+      expect((await lacking.client().stores()).stores).toEqual([]);
+    },
+  );
 
   it("needs consumers(), except for the retry of an applied batch", async ({ onTestFinished }) => {
     const { db } = app.openStore();

@@ -24,7 +24,11 @@ async function createFullTopic(maxLength = 1) {
   await topic.group("g", {}).waiting();
   await topic.sendAll(numbers(maxLength).map(() => ({ payload: "old" })));
   const makeRoom = () =>
-    app.client().request("DELETE /line-streams/topics/{topic}/groups/{group}", { path: { topic: name, group: "g" } });
+    app
+      .client()
+      .request("DELETE /line-streams/topics/{topic}/groups/{group}", {
+        path: { topic: name, group: "g" },
+      });
   return { name, makeRoom };
 }
 
@@ -81,14 +85,19 @@ describe("a batch's messages", () => {
 
   it("are split into groups of 1 MiB", async ({ expect }) => {
     const { store, topic } = await withPending([0]);
-    for (const _ of numbers(2)) await store.send(messagesTo(topic, Array(10).fill("x".repeat(65_000))));
+    for (const _ of numbers(2))
+      await store.send(messagesTo(topic, Array(10).fill("x".repeat(65_000))));
     await app.takeEvents();
     await store.ringAll();
     expect(await store.kv.topic(topic).stats()).toMatchObject({ length: 21 });
     // The ID of each group's first message is part of its idempotency key, which Redis retains.
     const { url, token } = inject("redis");
     const body = JSON.stringify(["KEYS", `*${topic}*outbox-*`]);
-    const response = await fetch(url, { method: "POST", headers: { Authorization: `Bearer ${token}` }, body });
+    const response = await fetch(url, {
+      method: "POST",
+      headers: { Authorization: `Bearer ${token}` },
+      body,
+    });
     const { result } = (await response.json()) as { result: string[] };
     expect(result.map((key) => key.split("-").at(-1)).sort()).toEqual(["1", "16", "4"]);
   });
@@ -96,7 +105,13 @@ describe("a batch's messages", () => {
   it("wait for their own due times, which count from the commit", async ({ expect }) => {
     const [store, topic] = [app.openStore(), uniqueName()];
     const batch = (delayMs: number) =>
-      store.db.batch(ROW, { idempotencyKey: "once", send: [{ topic, payload: "later", delayMs }, { topic, payload: "now" }] });
+      store.db.batch(ROW, {
+        idempotencyKey: "once",
+        send: [
+          { topic, payload: "later", delayMs },
+          { topic, payload: "now" },
+        ],
+      });
     await app.control("failRedis", { rejects: 1e9 });
     const beforeMs = await app.control<number>("now");
     const written = await batch(2 * HOUR_MS);
@@ -125,7 +140,12 @@ describe("a batch's messages", () => {
 
 describe("a topic that takes no messages", () => {
   it("holds up no other, whether it is full or hangs", async ({ expect }) => {
-    const [store, full, hanging, healthy] = [app.openStore(), await createFullTopic(), uniqueName(), uniqueName()];
+    const [store, full, hanging, healthy] = [
+      app.openStore(),
+      await createFullTopic(),
+      uniqueName(),
+      uniqueName(),
+    ];
     await app.control("failSends", hanging, "hold-before");
     await store.send([...messagesTo(full.name, [1, 2]), ...messagesTo(hanging, [1])]);
     for (const payload of numbers(2)) await store.send(messagesTo(healthy, [payload]));
@@ -146,7 +166,9 @@ describe("a topic that takes no messages", () => {
     expect(await app.takeLog()).not.toContain("beyond_length");
   });
 
-  it("is logged, listed and retried every minute, and raises the alert after five", async ({ expect }) => {
+  it("is logged, listed and retried every minute, and raises the alert after five", async ({
+    expect,
+  }) => {
     const [store, full] = [app.openStore(), await createFullTopic()];
     await store.send(messagesTo(full.name, [1]));
     expect(await app.takeLog()).toContain(
@@ -173,17 +195,22 @@ describe("a topic that takes no messages", () => {
   it("makes the 101st topic reject its batch", async ({ expect }) => {
     const [store, prefix] = [app.openStore(), uniqueName()];
     const to = (topic: number) => messagesTo(`${prefix}-${topic}`, [1]);
-    for (const topic of numbers(3)) await app.control("failSends", `${prefix}-${topic}`, "hold-before");
+    for (const topic of numbers(3))
+      await app.control("failSends", `${prefix}-${topic}`, "hold-before");
     await store.send(numbers(100).flatMap(to));
     const send = [...to(0), ...to(100)];
-    await expect(store.db.batch([{ put: { key: "new", value: 1 } }], { send })).rejects.toMatchObject({
+    await expect(
+      store.db.batch([{ put: { key: "new", value: 1 } }], { send }),
+    ).rejects.toMatchObject({
       code: "outbox_full",
       outcome: "not_applied",
       problem: { topic: `${prefix}-100` },
     });
     expect(await store.db.get("new")).toBeNull();
     await store.send(to(0));
-    expect((await store.outbox())?.filter(({ messages }) => messages > 1)).toMatchObject([{ messages: 2 }]);
+    expect((await store.outbox())?.filter(({ messages }) => messages > 1)).toMatchObject([
+      { messages: 2 },
+    ]);
     await store.crash();
   });
 
@@ -201,9 +228,15 @@ describe("a topic that takes no messages", () => {
 });
 
 describe("the alarm", () => {
-  it("sends after a crash although nobody calls the store, even if it is full or damaged", async ({ expect }) => {
+  it("sends after a crash although nobody calls the store, even if it is full or damaged", async ({
+    expect,
+  }) => {
     const topic = uniqueName();
-    const [quiet, full, damaged] = [app.openStore("timed"), app.openStore("timed-small"), app.openStore("timed")];
+    const [quiet, full, damaged] = [
+      app.openStore("timed"),
+      app.openStore("timed-small"),
+      app.openStore("timed"),
+    ];
     await app.control("failSends", topic, "hold-before");
     await quiet.send(messagesTo(topic, ["quiet"]));
     await damaged.send(messagesTo(topic, ["damaged"]));
@@ -215,12 +248,16 @@ describe("the alarm", () => {
     };
     await expect(fill()).rejects.toMatchObject({ code: "store_full" });
     const send = messagesTo(topic, Array(8).fill("x".repeat(60_000)));
-    await expect(full.db.batch([{ delete: { key: "row" } }], { send })).rejects.toMatchObject({ code: "store_full" });
+    await expect(full.db.batch([{ delete: { key: "row" } }], { send })).rejects.toMatchObject({
+      code: "store_full",
+    });
     // Not even the reserve is left after this.
     for (const bytes of [500_000, 50_000, 3_000]) {
       let result: unknown = [];
       while (Array.isArray(result))
-        result = await full.sql(`INSERT INTO ops (until_ms, known) SELECT 9e15, zeroblob(${bytes})`);
+        result = await full.sql(
+          `INSERT INTO ops (until_ms, known) SELECT 9e15, zeroblob(${bytes})`,
+        );
       expect(result).toContain("full");
     }
     for (const store of [quiet, full, damaged]) await store.crash();
@@ -274,7 +311,9 @@ describe("the alarm", () => {
     expect(await store.payloads(topic)).toEqual([1]);
   });
 
-  it("is not needed after a rollback has consumed it, because the next call sends", async ({ expect }) => {
+  it("is not needed after a rollback has consumed it, because the next call sends", async ({
+    expect,
+  }) => {
     const { store, topic } = await withPending([1]);
     await store.crash();
     await store.loseAlarm();
@@ -286,7 +325,11 @@ describe("the alarm", () => {
 
 describe("a damaged message", () => {
   it.for([
-    ["payload", "message = CAST(replace(CAST(message AS TEXT), 'second', 'secomd') AS BLOB)", ["first"]],
+    [
+      "payload",
+      "message = CAST(replace(CAST(message AS TEXT), 'second', 'secomd') AS BLOB)",
+      ["first"],
+    ],
     ["position", "position = 9223372036854775807", ["first", "third"]],
     ["lane", "lane = CAST(lane || x'ff' AS BLOB)", ["first", "third"]],
   ] as const)("is reported and never sent (%s)", async ([, damage, sent], { expect }) => {
@@ -299,7 +342,10 @@ describe("a damaged message", () => {
     expect(await store.outbox()).toMatchObject([{ error: "corrupt" }]);
     const { data } = await store.kv.request(`POST ${STORE}/verify`, { path: store.path });
     expect(data?.corrupt).toMatchObject([{ table: "outbox" }]);
-    await store.kv.request(`POST ${STORE}/compact`, { path: store.path, body: { dropDamage: true } });
+    await store.kv.request(`POST ${STORE}/compact`, {
+      path: store.path,
+      body: { dropDamage: true },
+    });
     await store.ringAll();
     expect(await store.payloads(topic)).toEqual(["first", "third"]);
     expect(await app.takeLog()).toContain("dropped a damaged message");
@@ -307,13 +353,17 @@ describe("a damaged message", () => {
 });
 
 describe("destroy", () => {
-  it("first sends what it can, whatever its backoff, and logs what it drops", async ({ expect }) => {
+  it("first sends what it can, whatever its backoff, and logs what it drops", async ({
+    expect,
+  }) => {
     const full = await createFullTopic();
     const { store, topic } = await withPending([1]);
     await store.send(messagesTo(full.name, [1, 2]));
     await store.db.destroy();
     expect(await store.payloads(topic)).toEqual([1]);
-    expect(await app.takeLog()).toContain(`destroyed with 2 unsent messages for the topic "${full.name}"`);
+    expect(await app.takeLog()).toContain(
+      `destroyed with 2 unsent messages for the topic "${full.name}"`,
+    );
     await full.makeRoom();
     await store.ring();
     expect(await store.payloads(full.name)).toEqual(["old"]);

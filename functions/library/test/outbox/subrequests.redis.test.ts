@@ -8,7 +8,10 @@ const TABLES = 9;
 
 const { redis } = useTestStores("redis");
 
-it("keeps every event of a sending store within the Free plan's subrequests", async ({ expect, onTestFinished }) => {
+it("keeps every event of a sending store within the Free plan's subrequests", async ({
+  expect,
+  onTestFinished,
+}) => {
   const app = await startApp({ redis, hasBucket: true });
   onTestFinished(app.stop);
   const store = app.openStore();
@@ -42,7 +45,6 @@ it("keeps every event of a sending store within the Free plan's subrequests", as
   });
   await measure(store.ringAll);
 
-  (await import("node:fs")).writeFileSync("/tmp/outbox-events.json", JSON.stringify(events));
   expect(Math.max(...events.map(({ redis }) => redis))).toBeLessThanOrEqual(50);
   expect(events.some(({ redis, r2 }) => redis > 0 && r2 > 0)).toBe(true);
   for (const topic of numbers(TOPICS))
