@@ -134,8 +134,14 @@ describe("maxStaleMs", () => {
   let nowMs = 0;
   beforeEach(() => {
     nowMs = Math.ceil(performance.now());
-    const clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
-    return () => clock.mockRestore();
+    // The wall clock stands still too, ahead of the store's, because it would otherwise show a sleep.
+    const clocks = [
+      vi.spyOn(performance, "now").mockImplementation(() => nowMs),
+      vi.spyOn(Date, "now").mockReturnValue(Date.now() + 30_000),
+    ];
+    return () => {
+      for (const clock of clocks) clock.mockRestore();
+    };
   });
 
   /** Invalidates as another isolate would. */
@@ -162,6 +168,13 @@ describe("maxStaleMs", () => {
     nowMs += 999;
     expect(await cold().cached(id, () => "new", STALE)).toBe("old");
     nowMs += 1;
+    expect(await cold().cached(id, () => "new", STALE)).toBe("new");
+  });
+
+  it("counts the time that the device slept", async ({ expect }) => {
+    await cold().cached(id, () => "old", STALE);
+    await forgetElsewhere();
+    vi.mocked(Date.now).mockReturnValue(Date.now() + STALE.maxStaleMs);
     expect(await cold().cached(id, () => "new", STALE)).toBe("new");
   });
 

@@ -37,7 +37,11 @@ let inFlight = 0;
 
 beforeEach(() => {
   ticking = withTickingClock(port);
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  // The fake date starts ahead of the store's, so that no write expires.
+  vi.useFakeTimers({
+    toFake: ["setTimeout", "clearTimeout", "performance", "Date"],
+    now: Date.now() + 30_000,
+  });
   [id, loads, agedAtMs, queue] = [crypto.randomUUID(), 0, performance.now(), Promise.resolve()];
 });
 afterEach(() => void vi.useRealTimers());

@@ -1,7 +1,8 @@
 /**
  * @module
  * The client of `export` and `import`. The library's six attempts can be over in two seconds, but a transfer must outlast a
- * network drop or a restart. So once the target has responded, a request is retried until its deadline.
+ * network drop or a restart. So once the target has responded, a request is retried until its deadline. That deadline
+ * counts only the time awake, so that a transfer also outlasts a sleep.
  *
  * Every attempt of a write carries the same idempotency key. Otherwise a delayed copy of a batch that clears a store could
  * delete the keys that were restored after it.
@@ -15,7 +16,6 @@ import { DEADLINE_MS_MAX } from "../../../shared/client/limits.ts";
 import { requester } from "../../../shared/client/methods/invoke.ts";
 import { type Fetch, pause } from "../../../shared/client/platform/abortable.ts";
 import { clock, random } from "../../../shared/client/platform/platform.ts";
-import { startStopwatch } from "../../../shared/client/platform/stopwatch.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { targetFetch } from "../../command-support/target-fetch.ts";
 import { probeUrl, type SendProbe } from "../target/find-target.ts";
@@ -54,20 +54,20 @@ export function connect(
 
   const requestWith = (service: Service) =>
     requester(async (route, input) => {
-      const endsAtMs = clock() + DEADLINE_MS_MAX;
+      const endsAtMs = performance.now() + DEADLINE_MS_MAX;
       const attemptsInDoubt: AttemptsInDoubt = new Set();
-      const ageMs = startStopwatch(clock);
+      const sentAtMs = clock();
       let { doubtAgeMs } = input;
       let result = await call(service, route, { ...input, attemptsInDoubt });
       while (hasResponded && result.error?.retryable && isSafeToRetry(route, input.body)) {
         const { idempotencyKey, outcome, retryAfterMs = 0 } = result.error;
         // The deadline's clock may stop while the machine sleeps, but the store still forgets the write.
-        if (outcome === "unknown") doubtAgeMs ??= ageMs;
+        if (outcome === "unknown") doubtAgeMs ??= () => clock() - sentAtMs;
         const pauseMs = Math.max(PAUSE_MS, retryAfterMs);
-        if (outcome === "applied" || clock() + pauseMs >= endsAtMs) break;
+        if (outcome === "applied" || performance.now() + pauseMs >= endsAtMs) break;
         log(RETRY_NOTICE);
         await pause(pauseMs, signal);
-        const deadlineMs = endsAtMs - clock();
+        const deadlineMs = endsAtMs - performance.now();
         if (signal.aborted || deadlineMs < RETRY_TIME_MS_MIN) break;
         result = await call(service, route, {
           ...input,
@@ -91,7 +91,7 @@ export function retryProbes(
 ): SendProbe {
   let hasResponded = false;
   return async (url, key) => {
-    const endsAtMs = clock() + DEADLINE_MS_MAX;
+    const endsAtMs = performance.now() + DEADLINE_MS_MAX;
     for (;;) {
       const attempt = send(url, key);
       // A status above 500 that is not ours comes from a gateway.
@@ -100,7 +100,8 @@ export function retryProbes(
         () => false,
       );
       hasResponded ||= isReached;
-      if (isReached || !hasResponded || clock() + PAUSE_MS >= endsAtMs) return await attempt;
+      if (isReached || !hasResponded || performance.now() + PAUSE_MS >= endsAtMs)
+        return await attempt;
       log(RETRY_NOTICE);
       await pause(PAUSE_MS, signal);
       if (signal.aborted) return await attempt;

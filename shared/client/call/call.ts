@@ -9,7 +9,7 @@
  * 3. Once an attempt may have taken effect, a later rejection does not mean `not_applied`, unless it has
  *    `neverApplied`, or a `remembersMs` that reaches back to that attempt.
  * 4. Once the store may have forgotten that attempt, nothing more is sent, and no rejection settles it. The deadline
- *    alone does not ensure this, because its clock may stop while the device sleeps.
+ *    alone does not ensure this, because a later call may resend the write, and the device may sleep within an attempt.
  *
  * `next-retry.ts` decides whether to retry, by the rules in `retry-rules.ts`.
  */
@@ -20,12 +20,12 @@ import type { After } from "../../kernel/time.ts";
 import {
   DEADLINE_MS_MAX,
   FIRST_ATTEMPT_TIMEOUT_MS,
+  OWN_RETRY_MS,
   SERVICE_DEADLINE_MS_MAX,
   TRANSIT_MS,
   uploadMs,
 } from "../limits.ts";
 import { type Fetch, fetchWithTimeout, pause, type Timeout } from "../platform/abortable.ts";
-import { startStopwatch } from "../platform/stopwatch.ts";
 import type { Problem } from "../problem.ts";
 import { badHeader, headerProblem } from "./header-check.ts";
 import { nextRetry, type Retry } from "./next-retry.ts";
@@ -63,7 +63,7 @@ export interface Service {
   /** In the library: returns the timers with which the polls and heartbeats of a request share their subrequests. */
   readonly shareTimers?: (findRequest: FindRequest) => After;
   readonly fetch: Fetch;
-  /** A monotonic clock in milliseconds. */
+  /** In milliseconds. It also advances while the device sleeps (`platform/platform.ts`). */
   readonly clock: () => number;
   /** Uniform in [0, 1). */
   readonly random: () => number;
@@ -132,8 +132,9 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
         : send(service, sent, { timeoutMs, signal }),
   };
   for (let attempt = 0; ; attempt += 1) {
-    const ageMs = startStopwatch(service.clock);
-    const leftMs = endsAtMs - service.clock();
+    const sentAtMs = service.clock();
+    const ageMs = () => service.clock() - sentAtMs;
+    const leftMs = endsAtMs - sentAtMs;
     const attemptTimeoutMs =
       request.waitMs + uploadTimeMs + FIRST_ATTEMPT_TIMEOUT_MS * 2 ** attempt;
     const timeoutMs = mayRetry ? Math.min(leftMs, attemptTimeoutMs) : leftMs;
@@ -148,7 +149,9 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     const retry = nextRetry({ ...state, nowMs: service.clock(), random: service.random() }, error);
     const giveUp = () => {
       result.report?.();
-      if (isForgottenIn(0) && error.outcome !== "applied") return { error: forgottenWrite() };
+      const marginMs = mayHaveApplied ? OWN_RETRY_MS : 0;
+      if (isForgottenIn(marginMs) && error.outcome !== "applied")
+        return { error: forgottenWrite() };
       return { ...result, error: finalProblem(error, request, mayHaveApplied) };
     };
     if (!retry || service.isFinal?.(error)) return giveUp();

@@ -15,7 +15,7 @@ type Values = Readonly<Record<string, unknown>>;
 
 /** The attempts of a write that may have been applied, oldest first (`retry-window.ts`). */
 export type AttemptsInDoubt = Set<{
-  /** By `Service.clock`. */
+  /** By `Service.clock`, less `sleptMs`. */
   readonly endsAtMs: number;
   readonly durationMs: number;
   readonly ageMs: () => number;

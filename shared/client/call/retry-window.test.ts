@@ -5,6 +5,7 @@ import { dispatcher } from "../methods/invoke.ts";
 import { createValues } from "../patterns/key-value/methods.ts";
 import { groupDispatcher } from "../patterns/line-streams/topic-definition.ts";
 import { failOpen } from "../patterns/rate-limiting/fail-open.ts";
+import { clock } from "../platform/platform.ts";
 import { call, type Service } from "./call.ts";
 import type { AttemptsInDoubt, Input } from "./request.ts";
 import type { Route } from "./routes.ts";
@@ -56,7 +57,7 @@ function scripted(steps: readonly Step[]) {
     url: "http://x",
     key: "key",
     deadlineMs: 10_000,
-    clock: () => performance.now(),
+    clock,
     random: () => 0,
     async fetch(url, { method, headers }) {
       if (method === "GET") return await fail(404, { code: "not_found" })();
@@ -161,8 +162,23 @@ it("a busy key of 0.11.0 gets a plain retry only while the attempt is still runn
 });
 
 it("an attempt's age includes the time that the device slept", async () => {
-  const { attempts } = await write([asleep(20_000), tooLate(9_000)]);
+  const { attempts } = await write([asleep(20_000), tooLate(9_000)], { deadlineMs: 50_000 });
   expect(attempts[2]).toMatchObject({ firstSentAt: `${SERVICE_TIME_MS - 20_060}` });
+});
+
+it("after a forward step of the wall clock, a retry is checked, and still ends with the attempt in doubt", async () => {
+  const error = { code: "", status: 503, detail: "", retryable: true, outcome: "unknown" };
+  const perform = vi.fn().mockResolvedValue({});
+  perform.mockImplementationOnce(async () => {
+    sleep(3_000);
+    return { error };
+  });
+  void call({ ...scripted([]).service, perform }, SET, { path: { key: "k" } });
+  await vi.runAllTimersAsync();
+  expect(perform.mock.calls).toMatchObject([
+    [{}, 2_250, undefined],
+    [{ input: { query: { lateRetry: "true", firstSentAt: "0" } } }, 2_200, undefined],
+  ]);
 });
 
 it("a caller's own lateRetry is never ruled out, because its first attempt has an unknown age", async () => {
@@ -256,10 +272,21 @@ describe("a device that sleeps in mid-call", () => {
     ["POST /line-streams/topics/{topic}/cancel", { path: { topic: "t" }, body: OWN_KEY }, DAY_MS],
     ["POST /session-store/sessions", OWN_KEY, MINUTE_MS],
     ["DELETE /bloom-sstable/stores/{store}", {}, MINUTE_MS],
-  ])("retries %s with %j only if the retry ends within %i ms", async ([route, input, limitMs]) => {
-    expect((await write([asleep(limitMs - 6_000)], input, route)).error).toBeUndefined();
-    const { error, attempts } = await write([asleep(limitMs - 1_000)], input, route);
-    expect([error, attempts.length]).toEqual([FORGOTTEN, 1]);
+  ])(
+    "offers a retry of %s with %j only if it can end within %i ms",
+    async ([route, input, limitMs]) => {
+      const early = await write([asleep(limitMs - 6_000)], input, route);
+      expect(early.error).toMatchObject({ outcome: "unknown", retryable: true });
+      const { error, attempts } = await write([asleep(limitMs - 1_000)], input, route);
+      expect([error, attempts.length]).toEqual([FORGOTTEN, 1]);
+    },
+  );
+
+  it.for([
+    [9_000, 2],
+    [10_000, 1],
+  ] as const)("counts %i ms of sleep towards the deadline", async ([sleepMs, length]) => {
+    expect((await write([asleep(sleepMs)], {}, SCORE)).attempts).toHaveLength(length);
   });
 
   it.for<[string, Step]>([
@@ -372,7 +399,7 @@ describe("a device that sleeps in mid-call", () => {
     expect((await write([hang, asleep(DAY_MS, applied)])).error?.outcome).toBe("applied");
     expect((await write([asleep(DAY_MS, conflict)])).error?.outcome).toBe("not_applied");
     const down = fail(503, { outcome: "not_applied" });
-    expect((await write([asleep(DAY_MS, down)])).data).toEqual({ version: "1" });
+    expect((await write([asleep(DAY_MS, down)])).error?.outcome).toBe("not_applied");
   });
 
   it.for<Route>([

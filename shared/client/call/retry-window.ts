@@ -10,6 +10,8 @@
  *    (`functions/http/key-value/late-retry.ts`).
  * 3. On a busy key, that proof needs the attempts' times by the service's clock. Over HTTP, they are counted back from the
  *    arrival of a response that has the service's time, so any delay makes the attempts seem older.
+ * 4. A sleep counts towards "may have ended", but not against "may still be running", because it may only have been a
+ *    forward step of the wall clock.
  */
 import { asRecord } from "../../kernel/as-record.ts";
 import { CALLER_RESULT_TTL_MS, MINUTE_KEY_PREFIX, MINUTE_MS } from "../../kernel/idempotency.ts";
@@ -20,8 +22,7 @@ import {
   TRANSIT_MS,
 } from "../limits.ts";
 import { mayBeUnsupported } from "../older-services.ts";
-import { wallClock } from "../platform/platform.ts";
-import { startStopwatch } from "../platform/stopwatch.ts";
+import { sleptMs, wallClock } from "../platform/platform.ts";
 import type { Problem } from "../problem.ts";
 import type { ApiRequest, AttemptsInDoubt } from "./request.ts";
 import type { ApiResult } from "./response.ts";
@@ -65,13 +66,14 @@ export async function sendInWindow(
   inDoubt: AttemptsInDoubt,
 ): Promise<ApiResult> {
   const sentAtMs = clock();
-  const { leftMs, isLate } = retryWindow(inDoubt, sentAtMs);
-  const allowedMs = Math.min(timeoutMs, leftMs);
+  const allowedMs = Math.min(timeoutMs, windowMs(inDoubt, sentAtMs));
   const durationMs = Math.min(allowedMs, SERVICE_DEADLINE_MS_MAX + TRANSIT_MS);
-  const attempt = { endsAtMs: sentAtMs + durationMs, durationMs, ageMs: startStopwatch(clock) };
+  const awakeAtMs = sentAtMs - sleptMs();
+  const attempt = { endsAtMs: awakeAtMs + durationMs, durationMs, ageMs: () => clock() - sentAtMs };
   // A caller that sets `lateRetry` itself has made attempts of unknown age.
   const { lateRetry, firstSentAt } = request.input.query ?? {};
-  const needsCheck = (isInProcess ? isLate : inDoubt.size > 0) && !lateRetry && !firstSentAt;
+  const isLate = isInProcess ? untilFirstEndMs(inDoubt) <= 0 : inDoubt.size > 0;
+  const needsCheck = isLate && !lateRetry && !firstSentAt;
   // Added in advance, because this request may be canceled, and another one may resend the write.
   inDoubt.add(attempt);
   let result: ApiResult;
@@ -80,7 +82,7 @@ export async function sendInWindow(
     result = await send(withAttemptTimes(request, inDoubt, wallClock()), allowedMs);
   else
     result = await retryOverHttp(request, inDoubt, (sent) =>
-      send(sent, sentAtMs + allowedMs - clock()),
+      send(sent, allowedMs - (clock() - sleptMs() - awakeAtMs)),
     );
   const { error } = result;
   if (error && (error.outcome ?? "not_applied") === "not_applied") inDoubt.delete(attempt);
@@ -133,13 +135,10 @@ function untilFirstEndMs(inDoubt: AttemptsInDoubt): number {
   return Math.min(...[...inDoubt].map(({ durationMs, ageMs }) => durationMs - ageMs()));
 }
 
-/** Returns how long an attempt that starts now may take, and whether it is a late retry. */
-function retryWindow(
-  inDoubt: AttemptsInDoubt,
-  nowMs: number,
-): { readonly leftMs: number; readonly isLate: boolean } {
-  const running = [...inDoubt].map(({ endsAtMs }) => endsAtMs - nowMs).filter((ms) => ms > 0);
-  return { leftMs: Math.min(...running), isLate: running.length < inDoubt.size };
+/** Returns how long an attempt that starts at this time may take. */
+function windowMs(inDoubt: AttemptsInDoubt, atMs: number): number {
+  const leftMs = [...inDoubt].map(({ endsAtMs }) => endsAtMs + sleptMs() - atMs);
+  return Math.min(...leftMs.filter((ms) => ms > 0));
 }
 
 /** Returns how much longer a retry should wait, if its window would be short and it has more time afterwards. */
@@ -147,7 +146,7 @@ export function waitForWindowMs(
   inDoubt: AttemptsInDoubt,
   { retryAtMs, endsAtMs }: { readonly retryAtMs: number; readonly endsAtMs: number },
 ): number {
-  const { leftMs } = retryWindow(inDoubt, retryAtMs - TIMER_SLACK_MS);
+  const leftMs = windowMs(inDoubt, retryAtMs - TIMER_SLACK_MS);
   const afterwardsMs = endsAtMs - retryAtMs - leftMs;
   return leftMs < Math.min(RETRY_WINDOW_MS_MIN, afterwardsMs) ? leftMs : 0;
 }

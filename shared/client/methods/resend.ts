@@ -15,17 +15,17 @@ interface FailedCall {
   readonly route: Route;
   readonly input: Input;
   readonly error: Problem;
-  /** The time since the call began, including any that the device slept. */
-  readonly ageMs: () => number;
+  readonly sentAtMs: number;
 }
 
 /** @param createAndSend creates the resource and sends the call. If the first step fails, its outcome is `not_applied` */
 export async function resend(
-  { route, input, error, ageMs }: FailedCall,
+  clock: () => number,
+  { route, input, error, sentAtMs }: FailedCall,
   createAndSend: Dispatch,
 ): Promise<ApiResult> {
   const { idempotencyKey = input.idempotencyKey } = error;
-  const { doubtAgeMs = error.outcome === "unknown" ? ageMs : undefined } = input;
+  const { doubtAgeMs = error.outcome === "unknown" ? () => clock() - sentAtMs : undefined } = input;
   const result = await createAndSend(route, { ...input, idempotencyKey, doubtAgeMs });
   if (!doubtAgeMs || result.error?.outcome !== "not_applied") return result;
   if (doubtAgeMs() >= retentionMs({ route, idempotencyKey })) return { error: forgottenWrite() };

@@ -3,6 +3,7 @@
  * Detects that the event loop was blocked while a lock or message needed renewing.
  */
 import { pause } from "./abortable.ts";
+import { sleptMs } from "./platform.ts";
 
 let hasWarned = false;
 
@@ -12,8 +13,8 @@ export interface RenewalContext {
 }
 
 /**
- * Sleeps between two renewals, and returns how late it woke up. Logs a warning the first time that the delay puts the
- * lease at risk.
+ * Pauses between two renewals, and returns how long the event loop was blocked beyond that. A sleep of the device does not
+ * count, because it also stops the heartbeat thread. Logs a warning the first time that the delay puts the lease at risk.
  *
  * @param leaseMs how long the lease lasts without a renewal
  */
@@ -22,9 +23,9 @@ export async function sleepUntilRenewal(
   { clock, signal }: RenewalContext,
   leaseMs: number,
 ): Promise<number> {
-  const dueAtMs = clock() + ms;
+  const dueAtMs = clock() - sleptMs() + ms;
   await pause(ms, signal);
-  const lateMs = clock() - dueAtMs;
+  const lateMs = clock() - sleptMs() - dueAtMs;
   if (lateMs > leaseMs / 3 && !hasWarned) {
     hasWarned = true;
     console.warn(

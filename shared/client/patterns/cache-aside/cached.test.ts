@@ -60,13 +60,13 @@ describe("`cached`", () => {
   });
 
   it("warns once in ten seconds if a read or a write fails", async ({ expect, onTestFinished }) => {
-    const now = vi.spyOn(performance, "now");
+    const now = vi.spyOn(Date, "now");
     onTestFinished(() => now.mockRestore());
     const down = (detail: string) => ({ error: { retryable: true, detail } });
-    now.mockReturnValue(-20_000);
+    now.mockReturnValue(Date.now() + 11_000);
     await cached(answering(down("No read.")).request, "a", () => 1);
     await cached(answering(down("No read.")).request, "a", () => 1);
-    now.mockReturnValue(-10_000);
+    now.mockReturnValue(Date.now() + 11_000);
     await cached(answering(GRANTED, down("No write.")).request, "a", () => 1);
     expect(warn.mock.calls).toEqual([
       [expect.stringMatching(/^kv.cached could not use the cache.* No read/)],
@@ -120,11 +120,15 @@ describe("`cached`", () => {
   });
 
   it("logs why a large or slow value is not cached", async ({ expect, onTestFinished }) => {
-    const now = vi.spyOn(performance, "now").mockReturnValue(-1_000_000);
+    const now = vi.spyOn(Date, "now").mockReturnValue(Date.now() + 11_000);
     onTestFinished(() => now.mockRestore());
     const tooLarge = { error: { retryable: false, detail: "Too large." } };
     await cached(answering(GRANTED, tooLarge, STORED).request, "a", () => "long");
-    await cached(answering(GRANTED, STORED).request, "a", () => void now.mockReturnValue(-699_999));
+    await cached(
+      answering(GRANTED, STORED).request,
+      "a",
+      () => void now.mockReturnValue(Date.now() + 301_000),
+    );
     for (const reason of ["every call runs its loader. Too large.", "over five minutes"])
       expect(warn).toHaveBeenCalledWith(expect.stringContaining(reason));
   });

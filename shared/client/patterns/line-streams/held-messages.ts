@@ -73,13 +73,9 @@ export class HeldMessages extends Map<string, HeldMessage> {
     try {
       for (let sentAtMs = clock(); !stopSignal.aborted; ) {
         const dueAtMs = sentAtMs + visibilityMs / EXTENSIONS_PER_TIMEOUT;
-        const lateMs = await sleepUntilRenewal(
-          dueAtMs - clock(),
-          { clock, signal: stopSignal },
-          visibilityMs,
-        );
+        await sleepUntilRenewal(dueAtMs - clock(), { clock, signal: stopSignal }, visibilityMs);
         sentAtMs = clock();
-        if (lateMs > visibilityMs / EXTENSIONS_PER_TIMEOUT) this.blockedAtMs = sentAtMs;
+        if (sentAtMs - dueAtMs > visibilityMs / EXTENSIONS_PER_TIMEOUT) this.blockedAtMs = sentAtMs;
         if (!stopSignal.aborted) await this.extend(stopSignal);
       }
     } catch (reason) {

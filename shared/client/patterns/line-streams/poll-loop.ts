@@ -13,6 +13,7 @@ import { traced } from "../../../kernel/trace-hook.ts";
 import { PARTITIONS_MAX } from "../../../protocols/line-streams/limits.ts";
 import { PARALLEL_MAX, POLL_GRACE_MS } from "../../limits.ts";
 import { onAbort, pause } from "../../platform/abortable.ts";
+import { sleptMs } from "../../platform/platform.ts";
 import { type Acknowledge, acknowledger } from "./acknowledge.ts";
 import { HeldMessages, type Reservation } from "./held-messages.ts";
 import type { Message, MessageSource } from "./message-source.ts";
@@ -127,10 +128,12 @@ export class Consumer {
   async #poll(max: number): Promise<readonly Message[]> {
     const signal = this.#abortPoll.signal;
     const sentAtMs = this.#options.clock();
+    const sleptBeforeMs = sleptMs();
     const messages = await this.#source.poll(max, { signal, stopSignal: this.#stopPolling.signal });
     this.#heldMessages.add(messages.map(({ receipt }) => receipt));
-    // The event loop was blocked during the poll, so another consumer may already have these messages.
-    if (this.#heldMessages.blockedAtMs >= sentAtMs) await this.#heldMessages.extend(signal);
+    // The event loop was blocked or the device slept during the poll, so another consumer may already have these messages.
+    if (this.#heldMessages.blockedAtMs >= sentAtMs || sleptMs() > sleptBeforeMs)
+      await this.#heldMessages.extend(signal);
     return messages;
   }
 

@@ -10,7 +10,6 @@ import { type Definition, ensureDefinition } from "../../methods/ensure-definiti
 import { type Dispatch, dispatcher } from "../../methods/invoke.ts";
 import { resend } from "../../methods/resend.ts";
 import { mayBeUnsupported } from "../../older-services.ts";
-import { startStopwatch } from "../../platform/stopwatch.ts";
 
 export interface TopicDefinition extends Definition {
   /**
@@ -81,10 +80,14 @@ export function groupDispatcher(
     return error ? { error: { ...error, outcome: "not_applied" } } : await dispatch(route, input);
   };
   return async (route, input) => {
-    const ageMs = startStopwatch(service.clock);
+    const sentAtMs = service.clock();
     const result = await dispatch(route, input);
     if (result.error?.code !== "no_such_group") return result;
-    return await resend({ route, input, error: result.error, ageMs }, createAndSend);
+    return await resend(
+      service.clock,
+      { route, input, error: result.error, sentAtMs },
+      createAndSend,
+    );
   };
 }
 

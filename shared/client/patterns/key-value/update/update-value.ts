@@ -9,7 +9,6 @@ import { asRecord } from "../../../../kernel/as-record.ts";
 import { boundedCache } from "../../../../kernel/bounded-cache.ts";
 import { KEYS_MAX } from "../../../../kernel/wait-queue.ts";
 import { UPDATE_RESEND_MS_MAX } from "../../../limits.ts";
-import { startStopwatch } from "../../../platform/stopwatch.ts";
 import { KvError } from "../../../problem.ts";
 import type { Content } from "../value-codec.ts";
 import type { Caller, ConditionalWrite, Result, Round, StoredEntry } from "./round.ts";
@@ -74,7 +73,7 @@ export async function updateValue(runtime: UpdateRuntime, update: Update): Promi
 
   async function write(round: Round) {
     me.storeCalls += 1;
-    round.writeAgeMs ??= startStopwatch(clock);
+    round.writeAgeMs ??= () => clock() - round.sinceMs;
     const conditional = round.beginWrite(me, clock(), runtime.newIdempotencyKey());
     const isShared = round.members.size > 1;
     const send = async (writeSignal?: AbortSignal) => {
