@@ -9,7 +9,7 @@
  */
 
 import { call, type Service } from "../../../shared/client/call/call.ts";
-import type { AttemptsInDoubt } from "../../../shared/client/call/request.ts";
+import { PendingWrite } from "../../../shared/client/call/pending-write.ts";
 import { isSafeToRetry } from "../../../shared/client/call/retry-rules.ts";
 import type { Client } from "../../../shared/client/index.ts";
 import { DEADLINE_MS_MAX } from "../../../shared/client/limits.ts";
@@ -55,27 +55,17 @@ export function connect(
   const requestWith = (service: Service) =>
     requester(async (route, input) => {
       const endsAtMs = performance.now() + DEADLINE_MS_MAX;
-      const attemptsInDoubt: AttemptsInDoubt = new Set();
-      const sentAtMs = clock();
-      let { doubtAgeMs } = input;
-      let result = await call(service, route, { ...input, attemptsInDoubt });
+      const { pendingWrite = new PendingWrite() } = input;
+      let result = await call(service, route, { ...input, pendingWrite });
       while (hasResponded && result.error?.retryable && isSafeToRetry(route, input.body)) {
-        const { idempotencyKey, outcome, retryAfterMs = 0 } = result.error;
-        // The deadline's clock may stop while the machine sleeps, but the store still forgets the write.
-        if (outcome === "unknown") doubtAgeMs ??= () => clock() - sentAtMs;
+        const { outcome, retryAfterMs = 0 } = result.error;
         const pauseMs = Math.max(PAUSE_MS, retryAfterMs);
         if (outcome === "applied" || performance.now() + pauseMs >= endsAtMs) break;
         log(RETRY_NOTICE);
         await pause(pauseMs, signal);
         const deadlineMs = endsAtMs - performance.now();
         if (signal.aborted || deadlineMs < RETRY_TIME_MS_MIN) break;
-        result = await call(service, route, {
-          ...input,
-          idempotencyKey,
-          deadlineMs,
-          attemptsInDoubt,
-          doubtAgeMs,
-        });
+        result = await call(service, route, { ...input, deadlineMs, pendingWrite });
       }
       return result;
     });

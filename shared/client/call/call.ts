@@ -11,7 +11,7 @@
  * 4. Once the store may have forgotten that attempt, nothing more is sent, and no rejection settles it. The deadline
  *    alone does not ensure this, because a later call may resend the write, and the device may sleep within an attempt.
  *
- * `next-retry.ts` decides whether to retry, by the rules in `retry-rules.ts`.
+ * `next-retry.ts` decides whether to retry, by the rules in `retry-rules.ts`. `pending-write.ts` decides the outcome.
  */
 
 import { asRecord } from "../../kernel/as-record.ts";
@@ -20,7 +20,6 @@ import type { After } from "../../kernel/time.ts";
 import {
   DEADLINE_MS_MAX,
   FIRST_ATTEMPT_TIMEOUT_MS,
-  OWN_RETRY_MS,
   SERVICE_DEADLINE_MS_MAX,
   TRANSIT_MS,
   uploadMs,
@@ -30,6 +29,7 @@ import type { Problem } from "../problem.ts";
 import { badHeader, headerProblem } from "./header-check.ts";
 import { nextRetry, type Retry } from "./next-retry.ts";
 import { checkParameters, withoutNullCursor } from "./parameter-check.ts";
+import { forgottenWrite, PendingWrite } from "./pending-write.ts";
 import { type ApiRequest, buildRequest, type Input, unusableParameter } from "./request.ts";
 import { type ApiResult, noResponse, readResponse } from "./response.ts";
 import { isRead, isSafeToRetry, retryRules } from "./retry-rules.ts";
@@ -84,16 +84,6 @@ export interface Service {
   readonly trace?: (route: Route, call: () => Promise<ApiResult>) => Promise<ApiResult>;
 }
 
-/** Has no idempotency key, because the caller's own retry could repeat the write too. */
-export const forgottenWrite = (): Problem => ({
-  code: "no_answer",
-  status: 0,
-  retryable: false,
-  outcome: "unknown",
-  detail:
-    "This write may have taken effect, but the call was suspended for too long to retry it safely. Read the current state before you write again.",
-});
-
 /** @throws the reason of `input.signal` as soon as it is aborted, and the errors of Next.js */
 export function call(service: Service, route: Route, input: Input): Promise<ApiResult> {
   const work = () => callWithRetries(service, route, input);
@@ -117,48 +107,48 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
   const mayRetry = isSafeToRetry(route, input.body);
   const uploadTimeMs = typeof request.body === "string" ? uploadMs(request.body.length) : 0;
   const sharedPause = service.retryTogether?.();
-  const inDoubt = needsRetryWindow(request) ? (input.attemptsInDoubt ?? new Set()) : null;
-  const [inherited] = inDoubt ?? [];
-  let doubtAgeMs = inherited?.ageMs ?? input.doubtAgeMs;
-  const isForgottenIn = (ms: number) =>
-    doubtAgeMs !== undefined && doubtAgeMs() + ms >= retentionMs(request);
+  const { clock } = service;
+  const { pendingWrite = new PendingWrite() } = input;
+  pendingWrite.idempotencyKey = request.idempotencyKey;
+  pendingWrite.retentionMs = retentionMs(request);
+  const windowed = needsRetryWindow(request) ? pendingWrite : null;
   const sender = {
-    clock: service.clock,
+    clock,
     isInProcess: service.perform !== undefined,
     // Checked for each request, because one attempt can send several.
     send: (sent: ApiRequest, timeoutMs: number): Promise<ApiResult> =>
-      isForgottenIn(Math.min(timeoutMs, SERVICE_DEADLINE_MS_MAX))
+      pendingWrite.isForgotten(clock() + Math.min(timeoutMs, SERVICE_DEADLINE_MS_MAX))
         ? Promise.resolve({ error: forgottenWrite() })
         : send(service, sent, { timeoutMs, signal }),
   };
   for (let attempt = 0; ; attempt += 1) {
-    const sentAtMs = service.clock();
-    const ageMs = () => service.clock() - sentAtMs;
+    const sentAtMs = clock();
     const leftMs = endsAtMs - sentAtMs;
     const attemptTimeoutMs =
       request.waitMs + uploadTimeMs + FIRST_ATTEMPT_TIMEOUT_MS * 2 ** attempt;
     const timeoutMs = mayRetry ? Math.min(leftMs, attemptTimeoutMs) : leftMs;
-    const result = await (inDoubt
-      ? sendInWindow(sender, request, timeoutMs, inDoubt)
-      : sender.send(request, timeoutMs));
+    const result = await (windowed
+      ? sendInWindow(sender, request, timeoutMs, windowed)
+      : pendingWrite.track({ sentAtMs, durationMs: timeoutMs }, () =>
+          sender.send(request, timeoutMs),
+        ));
     const { error } = result;
     if (!error) return result;
-    if (error.outcome === "unknown") doubtAgeMs ??= ageMs;
-    const mayHaveApplied = doubtAgeMs !== undefined && !rulesOutWrite(error, doubtAgeMs());
-    const state = { request, attempt, budgetMs, endsAtMs, failsFast, mayHaveApplied, inDoubt };
-    const retry = nextRetry({ ...state, nowMs: service.clock(), random: service.random() }, error);
+    const nowMs = clock();
+    const mayHaveApplied = pendingWrite.mayHaveApplied(error, nowMs);
+    const state = { request, attempt, budgetMs, endsAtMs, failsFast, mayHaveApplied, windowed };
+    const retry = nextRetry({ ...state, nowMs, random: service.random() }, error);
     const giveUp = () => {
       result.report?.();
-      const marginMs = mayHaveApplied ? OWN_RETRY_MS : 0;
-      if (isForgottenIn(marginMs) && error.outcome !== "applied")
-        return { error: forgottenWrite() };
-      return { ...result, error: finalProblem(error, request, mayHaveApplied) };
+      const problem = explainUnsupported(error, request);
+      const isKeyBusy = mayBeForgotten(request, error);
+      return { ...result, error: pendingWrite.finalProblem(problem, clock(), isKeyBusy) };
     };
     if (!retry || service.isFinal?.(error)) return giveUp();
     await (sharedPause?.({ ...retry, signal }) ?? pause(retry.pauseMs, signal));
     signal?.throwIfAborted();
     // The pause ends late if the event loop was blocked or the machine was asleep.
-    if (endsAtMs - service.clock() <= request.waitMs) return giveUp();
+    if (endsAtMs - clock() <= request.waitMs) return giveUp();
   }
 }
 
@@ -219,26 +209,10 @@ export async function send(
   }
 }
 
-/** Whether a rejection proves that an attempt of this age was not applied. */
-function rulesOutWrite({ outcome, neverApplied, remembersMs }: Problem, ageMs: number): boolean {
-  const isRemembered = remembersMs !== undefined && ageMs < remembersMs;
-  return outcome !== "unknown" && (neverApplied === true || isRemembered);
-}
-
-/** Returns the last attempt's problem, with an outcome that accounts for all attempts. */
-function finalProblem(error: Problem, request: ApiRequest, mayHaveApplied: boolean): Problem {
-  const { idempotencyKey, route, url } = request;
-  const isUnknown = mayHaveApplied && error.outcome !== "applied";
-  const isRetryUnsafe = isUnknown && mayBeForgotten(request, error);
-  const isUnsupported = error.code === "no_such_endpoint" || error.code === "method_not_allowed";
-  return {
-    ...error,
-    ...(isUnknown && { outcome: "unknown" }),
-    ...(isRetryUnsafe ? { retryable: false } : idempotencyKey !== undefined && { idempotencyKey }),
-    ...(isUnsupported && {
-      detail: `${new URL(url).origin} has no operation "${route}". Update the service, add the pattern to its tooling mount, or check the address.`,
-    }),
-  };
+function explainUnsupported(error: Problem, { route, url }: ApiRequest): Problem {
+  if (error.code !== "no_such_endpoint" && error.code !== "method_not_allowed") return error;
+  const detail = `${new URL(url).origin} has no operation "${route}". Update the service, add the pattern to its tooling mount, or check the address.`;
+  return { ...error, detail };
 }
 
 /** Builds the error for path parameters that cannot form a URL. */

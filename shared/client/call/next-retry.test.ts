@@ -15,7 +15,7 @@ const FIRST_FAILURE: RetryState = {
   random: 0,
   failsFast: false,
   mayHaveApplied: false,
-  inDoubt: null,
+  windowed: null,
 };
 const OUTAGE = { code: "redis_unavailable", status: 503, detail: "", retryable: true };
 const [DOWN, UNKNOWN] = [{ storeDown: true }, { outcome: "unknown" }] as const;

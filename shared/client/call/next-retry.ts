@@ -10,7 +10,8 @@
 import { ATTEMPTS_MAX } from "../limits.ts";
 import { backoffMs } from "../platform/abortable.ts";
 import type { Problem } from "../problem.ts";
-import type { ApiRequest, AttemptsInDoubt } from "./request.ts";
+import type { PendingWrite } from "./pending-write.ts";
+import type { ApiRequest } from "./request.ts";
 import { isRead, isSafeToRetry, retryRules } from "./retry-rules.ts";
 import { waitForWindowMs } from "./retry-window.ts";
 
@@ -32,8 +33,8 @@ export interface RetryState {
   readonly failsFast: boolean;
   /** Whether this attempt or an earlier one may have been applied. */
   readonly mayHaveApplied: boolean;
-  /** Null unless the write needs a retry window. */
-  readonly inDoubt: AttemptsInDoubt | null;
+  /** The write, if it needs a retry window. */
+  readonly windowed: PendingWrite | null;
 }
 
 /** The next attempt starts after at least `pauseMs`, and less than `spareMs` later than that. */
@@ -45,7 +46,7 @@ export interface Retry {
 /** Returns null if the call must give up. */
 export function nextRetry(state: RetryState, error: Problem): Retry | null {
   if (isUnsafe(state, error) || isPointless(state, error)) return null;
-  const { request, attempt, budgetMs, endsAtMs, nowMs, random, failsFast, inDoubt } = state;
+  const { request, attempt, budgetMs, endsAtMs, nowMs, random, failsFast, windowed } = state;
   // These attempts fail at once, so the usual number would be used up long before the deadline.
   const isWaitingOut = error.storeDown && !(failsFast && isRead(request.route));
   if (attempt + 1 >= ATTEMPTS_MAX && !isWaitingOut) return null;
@@ -53,7 +54,7 @@ export function nextRetry(state: RetryState, error: Problem): Retry | null {
   const jitter = 0.5 + random / 2;
   const delayMs = isWaitingOut ? budgetMs / OUTAGE_ATTEMPTS_MAX : backoffMs(attempt) * jitter;
   let pauseMs = Math.max(error.retryAfterMs ?? 0, delayMs);
-  if (inDoubt) pauseMs += waitForWindowMs(inDoubt, { retryAtMs: nowMs + pauseMs, endsAtMs });
+  if (windowed) pauseMs += waitForWindowMs(windowed, { retryAtMs: nowMs + pauseMs, endsAtMs });
   // A retry needs time beyond the pause and the long-poll wait. Otherwise it would only time out, and hide the real
   // error.
   const spareMs = endsAtMs - nowMs - (pauseMs + request.waitMs + backoffMs(0));

@@ -7,19 +7,12 @@ import { MINUTE_KEY_PREFIX } from "../../kernel/idempotency.ts";
 import { jsonValue, toJson } from "../../kernel/json/opaque-values.ts";
 import { trimEnd } from "../../kernel/trim.ts";
 import { newId } from "../platform/new-id.ts";
+import type { PendingWrite } from "./pending-write.ts";
 import { takesIdempotencyKey } from "./retry-rules.ts";
 import { isRaw, type Route } from "./routes.ts";
 
 /** Undefined values are omitted from the request. */
 type Values = Readonly<Record<string, unknown>>;
-
-/** The attempts of a write that may have been applied, oldest first (`retry-window.ts`). */
-export type AttemptsInDoubt = Set<{
-  /** By `Service.clock`, less `sleptMs`. */
-  readonly endsAtMs: number;
-  readonly durationMs: number;
-  readonly ageMs: () => number;
-}>;
 
 /** The untyped input of a call. Each operation's own type says which parts it takes. */
 export interface Input {
@@ -36,10 +29,8 @@ export interface Input {
   readonly signal?: AbortSignal | undefined;
   /** Return `contended` instead of retrying, if nothing was applied. The caller's condition is probably stale by then. */
   readonly failsOnContention?: true;
-  /** Shared by calls that resend one write with the same idempotency key. Each call adds its own attempts. */
-  readonly attemptsInDoubt?: AttemptsInDoubt | undefined;
-  /** The age of an earlier call of this write whose outcome is unknown. The exact age in `attemptsInDoubt` takes precedence. */
-  readonly doubtAgeMs?: (() => number) | undefined;
+  /** Shared by all calls that send one write. */
+  readonly pendingWrite?: PendingWrite | undefined;
   /** Passed only to an endpoint that runs in this process. */
   readonly definition?: CarriedDefinition;
 }
@@ -107,7 +98,7 @@ export function buildRequest(
   const search = input.query ? buildSearch(query) : "";
   const isJson = body !== undefined && !isRaw(route.replace("PUT", "GET"));
   const idempotencyKey = takesIdempotencyKey(route)
-    ? (input.idempotencyKey ?? MINUTE_KEY_PREFIX + newId())
+    ? (input.idempotencyKey ?? input.pendingWrite?.idempotencyKey ?? MINUTE_KEY_PREFIX + newId())
     : undefined;
   return {
     route,

@@ -7,7 +7,8 @@ import { groupDispatcher } from "../patterns/line-streams/topic-definition.ts";
 import { failOpen } from "../patterns/rate-limiting/fail-open.ts";
 import { clock } from "../platform/platform.ts";
 import { call, type Service } from "./call.ts";
-import type { AttemptsInDoubt, Input } from "./request.ts";
+import { PendingWrite } from "./pending-write.ts";
+import type { Input } from "./request.ts";
 import type { Route } from "./routes.ts";
 
 const KEY_PATH = "/coordinator-ring/keys/{key}";
@@ -236,6 +237,20 @@ it("an update that resends the write of its group knows about the earlier attemp
   expect(attempts.map(({ isLate }) => isLate)).toEqual([false, true, true]);
 });
 
+it("two writes to one board have different idempotency keys", async () => {
+  const { service } = scripted([]);
+  const fetch = vi.spyOn(service, "fetch");
+  const path = { board: crypto.randomUUID() };
+  const board = { route: "PUT /leaderboard/boards/{board}", path, definition: {} } as const;
+  const [dispatch, input] = [ensureDefinition(service, board), { path }];
+  await dispatch("POST /leaderboard/boards/{board}/scores", input);
+  await dispatch("POST /leaderboard/boards/{board}/scores", input);
+  const keys = fetch.mock.calls.flatMap(
+    ([, { headers }]) => new Headers(headers).get("Idempotency-Key") ?? [],
+  );
+  expect(new Set(keys).size).toBe(2);
+});
+
 it("a contended write still offers its idempotency key, because its key may be quiet", async () => {
   const contended = fail(409, { code: "contended", retryable: true, retryAfterMs: 9_000 });
   const { error } = await write([hang, contended]);
@@ -327,7 +342,7 @@ describe("a device that sleeps in mid-call", () => {
 
     it("trusts a conflict only after a short sleep", async () => {
       expect(await updateTwice(1_000, [conflict])).toEqual([["written"], 3]);
-      expect(await updateTwice(MINUTE_MS, [conflict])).toEqual([[FORGOTTEN], 2]);
+      expect(await updateTwice(MINUTE_MS, [conflict])).toEqual([[FORGOTTEN], 1]);
     });
 
     it("offers no key that the store may have forgotten", async () => {
@@ -337,10 +352,10 @@ describe("a device that sleeps in mid-call", () => {
   });
 
   it("does not resend the write of an earlier call", async () => {
-    const attemptsInDoubt: AttemptsInDoubt = new Set();
-    await write([hang], { attemptsInDoubt, deadlineMs: 100 });
+    const pendingWrite = new PendingWrite();
+    await write([hang], { pendingWrite, deadlineMs: 100 });
     sleep(MINUTE_MS);
-    const { error, attempts } = await write([], { attemptsInDoubt });
+    const { error, attempts } = await write([], { pendingWrite });
     expect([error, attempts]).toEqual([FORGOTTEN, []]);
   });
 
@@ -367,6 +382,12 @@ describe("a device that sleeps in mid-call", () => {
       );
       return { result: await pending, keys };
     }
+
+    it("keeps an unknown outcome if the resend is rejected", async () => {
+      const rejected = fail(400, { code: "bad_body", outcome: "not_applied" });
+      const { result, keys } = await send([lost, missing, stored, rejected]);
+      expect(result.error).toMatchObject({ outcome: "unknown", idempotencyKey: keys[0] });
+    });
 
     it("does not resend a write that may have been forgotten", async () => {
       const { result, keys } = await send([lost, missing, asleep(MINUTE_MS, stored)]);

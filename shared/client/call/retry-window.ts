@@ -3,8 +3,8 @@
  * Keeps a retry from repeating a key-value write that the store has applied and then forgotten. A busy key remembers a
  * write only until about a second after the deadline of its attempt. That second is the margin for transit and clock skew.
  *
- * An attempt is in doubt from when it is sent until a response shows that it was not applied. Invariants:
- * 1. While such an attempt may still be running, a retry ends no later than it does, so the store still remembers it.
+ * Invariants:
+ * 1. While an attempt in doubt (`pending-write.ts`) may still be running, a retry ends no later than it does, so the store still remembers it.
  * 2. A retry that may arrive after such an attempt has ended carries `lateRetry`. Over HTTP, where a request can be
  *    delayed, that is every retry. The service then writes only if it can prove that no attempt was applied
  *    (`functions/http/key-value/late-retry.ts`).
@@ -24,7 +24,8 @@ import {
 import { mayBeUnsupported } from "../older-services.ts";
 import { sleptMs, wallClock } from "../platform/platform.ts";
 import type { Problem } from "../problem.ts";
-import type { ApiRequest, AttemptsInDoubt } from "./request.ts";
+import type { PendingWrite } from "./pending-write.ts";
+import type { ApiRequest } from "./request.ts";
 import type { ApiResult } from "./response.ts";
 import { retryRules } from "./retry-rules.ts";
 
@@ -41,10 +42,7 @@ export function needsRetryWindow(request: ApiRequest): boolean {
  * How long a store that is not busy remembers an attempt. Unlimited where a retry does not depend on that, as for locks
  * and consumers.
  */
-export function retentionMs({
-  route,
-  idempotencyKey,
-}: Pick<ApiRequest, "route" | "idempotencyKey">): number {
+export function retentionMs({ route, idempotencyKey }: ApiRequest): number {
   const { forgetsAfterMs, forgetsWhenBusy, retainsOwnKeys = !forgetsWhenBusy } = retryRules(route);
   if (forgetsAfterMs !== undefined) return forgetsAfterMs;
   if (idempotencyKey === undefined) return Number.POSITIVE_INFINITY;
@@ -58,41 +56,35 @@ interface Sender {
   readonly send: (request: ApiRequest, timeoutMs: number) => Promise<ApiResult>;
 }
 
-/** Sends one attempt of a write, and records in `inDoubt` whether it may have been applied. */
-export async function sendInWindow(
+/** Sends and tracks one attempt of a write. */
+export function sendInWindow(
   { clock, isInProcess, send }: Sender,
   request: ApiRequest,
   timeoutMs: number,
-  inDoubt: AttemptsInDoubt,
+  write: PendingWrite,
 ): Promise<ApiResult> {
   const sentAtMs = clock();
-  const allowedMs = Math.min(timeoutMs, windowMs(inDoubt, sentAtMs));
+  const allowedMs = Math.min(timeoutMs, windowMs(write, sentAtMs));
   const durationMs = Math.min(allowedMs, SERVICE_DEADLINE_MS_MAX + TRANSIT_MS);
-  const awakeAtMs = sentAtMs - sleptMs();
-  const attempt = { endsAtMs: awakeAtMs + durationMs, durationMs, ageMs: () => clock() - sentAtMs };
   // A caller that sets `lateRetry` itself has made attempts of unknown age.
   const { lateRetry, firstSentAt } = request.input.query ?? {};
-  const isLate = isInProcess ? untilFirstEndMs(inDoubt) <= 0 : inDoubt.size > 0;
-  const needsCheck = isLate && !lateRetry && !firstSentAt;
-  // Added in advance, because this request may be canceled, and another one may resend the write.
-  inDoubt.add(attempt);
-  let result: ApiResult;
-  if (!needsCheck) result = await send(request, allowedMs);
-  else if (isInProcess)
-    result = await send(withAttemptTimes(request, inDoubt, wallClock()), allowedMs);
-  else
-    result = await retryOverHttp(request, inDoubt, (sent) =>
-      send(sent, allowedMs - (clock() - sleptMs() - awakeAtMs)),
-    );
-  const { error } = result;
-  if (error && (error.outcome ?? "not_applied") === "not_applied") inDoubt.delete(attempt);
-  return result;
+  const isLate = isInProcess ? firstEndsAtMs(write) <= sentAtMs : write.attemptsInDoubt.size > 0;
+  return write.track({ sentAtMs, durationMs }, () => {
+    if (!isLate || lateRetry || firstSentAt) return send(request, allowedMs);
+    if (isInProcess) {
+      const times = { serviceNowMs: wallClock(), nowMs: clock() };
+      return send(withAttemptTimes(request, write, times), allowedMs);
+    }
+    const endsAtMs = sentAtMs - sleptMs() + allowedMs;
+    const sendInTime = (sent: ApiRequest) => send(sent, endsAtMs - clock() + sleptMs());
+    return retryOverHttp({ clock, send: sendInTime }, request, write);
+  });
 }
 
 async function retryOverHttp(
+  { clock, send }: { clock(): number; send(request: ApiRequest): Promise<ApiResult> },
   request: ApiRequest,
-  inDoubt: AttemptsInDoubt,
-  send: (request: ApiRequest) => Promise<ApiResult>,
+  write: PendingWrite,
 ): Promise<ApiResult> {
   const checked = await send(withQuery(request, { lateRetry: "true" }));
   if (mayBeUnsupported("lateRetry", checked.error)) return await send(request);
@@ -103,11 +95,12 @@ async function retryOverHttp(
   if (typeof checkedAt === "number") {
     const isAnyKeyBusy = unsettled.some(({ remembersMs }) => remembersMs !== undefined);
     if (!isAnyKeyBusy) return checked;
-    const resent = await send(withAttemptTimes(request, inDoubt, checkedAt));
+    const times = { serviceNowMs: checkedAt, nowMs: clock() };
+    const resent = await send(withAttemptTimes(request, write, times));
     if (!mayBeUnsupported("firstSentAt", resent.error)) return resent;
   }
   // A service of 0.11.0 gets a plain retry, but only while every attempt is still running.
-  return untilFirstEndMs(inDoubt) > 0 ? await send(request) : checked;
+  return firstEndsAtMs(write) > clock() ? await send(request) : checked;
 }
 
 /** Returns the results of the writes that a check left unknown. `mset` has one for each item. */
@@ -117,36 +110,38 @@ function unsettledWrites({ error, data }: ApiResult): readonly Partial<Problem>[
   return Array.isArray(items) ? items.filter(({ outcome }) => outcome === "unknown") : [];
 }
 
-/** @param serviceNowMs a time that the service's clock has already reached */
+/** @param serviceNowMs a time that the service's clock has reached by `nowMs` */
 function withAttemptTimes(
   request: ApiRequest,
-  inDoubt: AttemptsInDoubt,
-  serviceNowMs: number,
+  write: PendingWrite,
+  { nowMs, serviceNowMs }: { readonly nowMs: number; readonly serviceNowMs: number },
 ): ApiRequest {
-  const oldestMs = Math.max(...[...inDoubt].map(({ ageMs }) => ageMs()));
   return withQuery(request, {
     lateRetry: "true",
-    firstSentAt: `${Math.floor(serviceNowMs - oldestMs)}`,
-    firstEndsAt: `${Math.floor(serviceNowMs + untilFirstEndMs(inDoubt))}`,
+    firstSentAt: `${Math.floor(serviceNowMs - write.ageMs(nowMs))}`,
+    firstEndsAt: `${Math.floor(serviceNowMs + (firstEndsAtMs(write) - nowMs))}`,
   });
 }
 
-function untilFirstEndMs(inDoubt: AttemptsInDoubt): number {
-  return Math.min(...[...inDoubt].map(({ durationMs, ageMs }) => durationMs - ageMs()));
+function firstEndsAtMs({ attemptsInDoubt }: PendingWrite): number {
+  return Math.min(...[...attemptsInDoubt].map(({ sentAtMs, durationMs }) => sentAtMs + durationMs));
 }
 
 /** Returns how long an attempt that starts at this time may take. */
-function windowMs(inDoubt: AttemptsInDoubt, atMs: number): number {
-  const leftMs = [...inDoubt].map(({ endsAtMs }) => endsAtMs + sleptMs() - atMs);
+function windowMs({ attemptsInDoubt }: PendingWrite, atMs: number): number {
+  const leftMs = [...attemptsInDoubt].map(
+    ({ sentAtMs, durationMs, sleptBeforeMs }) =>
+      durationMs - (atMs - sentAtMs) + (sleptMs() - sleptBeforeMs),
+  );
   return Math.min(...leftMs.filter((ms) => ms > 0));
 }
 
 /** Returns how much longer a retry should wait, if its window would be short and it has more time afterwards. */
 export function waitForWindowMs(
-  inDoubt: AttemptsInDoubt,
+  write: PendingWrite,
   { retryAtMs, endsAtMs }: { readonly retryAtMs: number; readonly endsAtMs: number },
 ): number {
-  const leftMs = windowMs(inDoubt, retryAtMs - TIMER_SLACK_MS);
+  const leftMs = windowMs(write, retryAtMs - TIMER_SLACK_MS);
   const afterwardsMs = endsAtMs - retryAtMs - leftMs;
   return leftMs < Math.min(RETRY_WINDOW_MS_MIN, afterwardsMs) ? leftMs : 0;
 }

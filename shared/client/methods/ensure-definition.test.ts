@@ -1,7 +1,7 @@
 import { beforeEach, describe, it, type Mock } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import type { Service } from "../call/call.ts";
-import type { Input } from "../call/request.ts";
+import { PendingWrite } from "../call/pending-write.ts";
 import { DEFINITION_TTL_MS, REFRESH_RETRY_MS, REFRESH_TIMEOUT_MS } from "../limits.ts";
 import type { Problem } from "../problem.ts";
 import { ensureDefinition } from "./ensure-definition.ts";
@@ -71,26 +71,25 @@ describe("a definition that cannot be stored", () => {
 describe("a write that is sent again after its definition was stored", () => {
   const MISSING = { code: "no_such_board", status: 404, retryable: false, detail: "" } as const;
 
-  it("keeps its idempotency key, and an outcome that was unknown", async ({ expect }) => {
-    const errors: Problem[] = [
-      { ...MISSING, outcome: "unknown", idempotencyKey: "generated" },
-      { ...UNAVAILABLE, outcome: "not_applied" },
-    ];
-    const keys: Input["idempotencyKey"][] = [];
+  it("keeps its caller's `PendingWrite`, which the PUT does not get", async ({ expect }) => {
+    const pendingWrite = new PendingWrite();
+    const calls: string[] = [];
     const service = { url: `${Math.random()}`, clock: () => 0 } as Service;
     const resource = {
       route: "PUT /leaderboard/boards/{board}",
       path: {},
       definition: {},
     } as const;
-    const dispatch = ensureDefinition(service, resource, async (route, { idempotencyKey }) => {
-      if (route === resource.route) return { data: {} };
-      return { error: errors[keys.push(idempotencyKey) - 1] ?? CONFLICT };
+    const dispatch = ensureDefinition(service, resource, async (route, input) => {
+      calls.push(`${route} ${input.pendingWrite === pendingWrite}`);
+      return route === resource.route ? { data: {} } : { error: MISSING };
     });
-    const { error } = await dispatch("POST /leaderboard/boards/{board}/scores", {});
-    expect([keys, error]).toEqual([
-      [undefined, "generated"],
-      { ...UNAVAILABLE, outcome: "unknown", idempotencyKey: "generated" },
+    await dispatch("POST /leaderboard/boards/{board}/scores", { pendingWrite });
+    expect(calls).toEqual([
+      "PUT /leaderboard/boards/{board} false",
+      "POST /leaderboard/boards/{board}/scores true",
+      "PUT /leaderboard/boards/{board} false",
+      "POST /leaderboard/boards/{board}/scores true",
     ]);
   });
 });

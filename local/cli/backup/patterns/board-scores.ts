@@ -10,7 +10,8 @@
  * was created or reset within that time. On an older board, each member keeps the better of the two scores.
  */
 
-import type { Input } from "../../../../shared/client/call/request.ts";
+import { PendingWrite } from "../../../../shared/client/call/pending-write.ts";
+import { clock } from "../../../../shared/client/platform/platform.ts";
 import {
   type AdapterOptions,
   EntryRejectedError,
@@ -49,10 +50,10 @@ interface RankingImport {
   sent: number;
   readonly isSum: boolean;
   /**
-   * An upper bound on the time since another import added the next batch, if one has. With it, the client stops after a
+   * The earliest time, by `clock`, at which another import may have added the next batch. With it, the client stops after a
    * long sleep, instead of sending a batch whose key may have expired.
    */
-  doubtAgeMs?: Input["doubtAgeMs"];
+  doubtSinceMs?: number;
 }
 
 /**
@@ -72,16 +73,16 @@ export function createScoreWriter(client: TargetClient, adapterOptions: AdapterO
     rankings.set(`${board} ${name}`, ranking);
     for (let at = 0; at < lines.length; at += BATCH_SIZE) {
       const batch = lines.slice(at, at + BATCH_SIZE);
-      const { mode, sent, isSum, doubtAgeMs } = ranking;
+      const { mode, sent, isSum, doubtSinceMs } = ranking;
       const requestId = `${name}-${sent}`;
-      const sentAtMs = Date.now();
+      const sentAtMs = clock();
       let { error, isReplay } = await sendBatch(
         client,
         batch,
-        mode === "set" ? {} : { mode, ...(mode === "add" && { requestId, doubtAgeMs }) },
+        mode === "set" ? {} : { mode, ...(mode === "add" && { requestId, doubtSinceMs }) },
       );
       // Batches are added in order, so if this one is new, nobody had added the rest when it was sent.
-      if (!isReplay) ranking.doubtAgeMs = () => Date.now() - sentAtMs;
+      if (!isReplay) ranking.doubtSinceMs = sentAtMs;
       if (error?.code === "idempotency_mismatch") {
         adapterOptions.log?.(
           `The board ${board} has already received a different import. For each member, the better score is kept.`,
@@ -143,10 +144,11 @@ async function startRankingImport(
     log?.(
       `The board ${board} was reset after the backup. The backup's scores are added to it, once.`,
     );
-  return { ...ranking, mode: "add", doubtAgeMs: () => Date.now() - emptiedAt };
+  return { ...ranking, mode: "add", doubtSinceMs: clock() - (Date.now() - emptiedAt) };
 }
 
-interface BatchOptions extends Pick<Input, "doubtAgeMs"> {
+interface BatchOptions {
+  readonly doubtSinceMs?: number | undefined;
   readonly mode?: RankingImport["mode"];
   readonly requestId?: string;
 }
@@ -154,7 +156,7 @@ interface BatchOptions extends Pick<Input, "doubtAgeMs"> {
 async function sendBatch(
   client: TargetClient,
   batch: readonly Line<Score>[],
-  { doubtAgeMs, ...how }: BatchOptions,
+  { doubtSinceMs, ...how }: BatchOptions,
 ): Promise<ServiceResult & { readonly isReplay: boolean }> {
   const { board = "", window, endsAt } = batch[0]?.entry ?? {};
   const period = window && endsAt ? { window, endsAt: Date.parse(endsAt) } : {};
@@ -163,7 +165,8 @@ async function sendBatch(
     score,
     ...(metadata === undefined ? {} : { metadata }),
   }));
-  const input = { path: { board }, body: { scores, ...period, ...how }, doubtAgeMs };
+  const pendingWrite = new PendingWrite(doubtSinceMs);
+  const input = { path: { board }, body: { scores, ...period, ...how }, pendingWrite };
   const { error, response } = await client.request(
     "POST /leaderboard/boards/{board}/restore",
     input,

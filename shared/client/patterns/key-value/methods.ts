@@ -4,7 +4,6 @@
  */
 
 import { isSubrequestLimit } from "../../../kernel/errors.ts";
-import { MINUTE_KEY_PREFIX } from "../../../kernel/idempotency.ts";
 import { exceedsDepth } from "../../../kernel/json/exceeds-depth.ts";
 import { jsonValue, warnIfNulled } from "../../../kernel/json/opaque-values.ts";
 import { LIMITS } from "../../../limits.ts";
@@ -21,7 +20,6 @@ import type { Pages } from "../../methods/pages.ts";
 import { checkOptions } from "../../methods/unknown-options.ts";
 import { mayBeUnsupported } from "../../older-services.ts";
 import { pause } from "../../platform/abortable.ts";
-import { newId } from "../../platform/new-id.ts";
 import type { KvError } from "../../problem.ts";
 import type { HeldLock } from "../distributed-lock/with-lock.ts";
 import { ifMatchHeader, resolveCondition } from "./conditions.ts";
@@ -189,7 +187,7 @@ type AnyOptions = KeyOptions &
   SetOptions &
   UpdateOptions &
   ReplicaOptions &
-  Pick<Input, "failsOnContention" | "attemptsInDoubt">;
+  Pick<Input, "failsOnContention" | "pendingWrite">;
 
 const READ_OPTIONS = ["read"];
 const WRITE_OPTIONS = ["ttlMs", "held", "ifUnchanged", "ifVersion", "ifAbsent", "idempotencyKey"];
@@ -229,11 +227,10 @@ function isInvalidItem({ body }: Content): boolean {
 /** The update outlives its request, because later updates of the key wait for it. */
 function runUpdate(service: Service, update: Update): Promise<unknown> {
   const { clock, random, keepAlive = (work) => work } = service;
-  const newIdempotencyKey = () => MINUTE_KEY_PREFIX + newId();
   // The HTTP client has no `isFinal`, and quotes the runtime's error.
   const isOwnLimit = (error: KvError) =>
     service.isFinal?.(error.problem) ?? isSubrequestLimit(error);
-  const runtime = { clock, random, pause, keepAlive, newIdempotencyKey, isOwnLimit };
+  const runtime = { clock, random, pause, keepAlive, isOwnLimit };
   return keepAlive(updateValue(runtime, update));
 }
 
@@ -321,13 +318,12 @@ export function createValues(
         return { value, content, mayBeRejected: isLarge || (!isBytes && isInvalidItem(content)) };
       },
       async write(write, writeSignal) {
-        const { content, version, remainingTtlMs, idempotencyKey, isResent } = write;
+        const { content, version, remainingTtlMs, pendingWrite, isResent } = write;
         const conditional: AnyOptions = {
           ...options,
           signal: writeSignal,
-          idempotencyKey: options.idempotencyKey ?? idempotencyKey,
           ttlMs: (keepTtl ? remainingTtlMs : undefined) ?? ttlMs,
-          attemptsInDoubt: write.attemptsInDoubt,
+          pendingWrite,
           ifVersion: version,
           ifAbsent: version === undefined,
           ...(!isResent && { failsOnContention: true }),

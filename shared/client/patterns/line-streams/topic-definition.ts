@@ -8,7 +8,7 @@ import { warnOnce } from "../../../kernel/warnings.ts";
 import type { Service } from "../../call/call.ts";
 import { type Definition, ensureDefinition } from "../../methods/ensure-definition.ts";
 import { type Dispatch, dispatcher } from "../../methods/invoke.ts";
-import { resend } from "../../methods/resend.ts";
+import { resend, resendable } from "../../methods/resend.ts";
 import { mayBeUnsupported } from "../../older-services.ts";
 
 export interface TopicDefinition extends Definition {
@@ -79,15 +79,11 @@ export function groupDispatcher(
       : created;
     return error ? { error: { ...error, outcome: "not_applied" } } : await dispatch(route, input);
   };
-  return async (route, input) => {
-    const sentAtMs = service.clock();
+  return async (route, given) => {
+    const input = resendable(given);
     const result = await dispatch(route, input);
     if (result.error?.code !== "no_such_group") return result;
-    return await resend(
-      service.clock,
-      { route, input, error: result.error, sentAtMs },
-      createAndSend,
-    );
+    return await resend(service, input, () => createAndSend(route, input));
   };
 }
 

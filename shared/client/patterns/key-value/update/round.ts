@@ -11,13 +11,8 @@
  */
 import { asRecord } from "../../../../kernel/as-record.ts";
 import type { Waiter } from "../../../../kernel/wait-queue.ts";
-import type { AttemptsInDoubt } from "../../../call/request.ts";
-import {
-  DEADLINE_MS_MAX,
-  UPDATE_ATTEMPTS_MAX,
-  UPDATE_GROUP_MAX,
-  UPDATE_RESEND_MS_MAX,
-} from "../../../limits.ts";
+import { PendingWrite } from "../../../call/pending-write.ts";
+import { UPDATE_ATTEMPTS_MAX, UPDATE_GROUP_MAX } from "../../../limits.ts";
 import { KvError } from "../../../problem.ts";
 import type { Content } from "../value-codec.ts";
 
@@ -50,8 +45,7 @@ export interface ConditionalWrite {
   /** The version that the key must have. If undefined, the key must not exist. */
   readonly version: string | undefined;
   readonly remainingTtlMs: number | undefined;
-  readonly idempotencyKey: string;
-  readonly attemptsInDoubt: AttemptsInDoubt;
+  readonly pendingWrite: PendingWrite;
   /** Whether another member has sent it before, so that it may already have been applied. */
   readonly isResent?: boolean;
 }
@@ -79,8 +73,6 @@ export class Round {
   /** No change begins after this time. */
   closesAtMs = 0;
   draft: Content | undefined;
-  /** The time since the write was first sent, including any that the device slept. */
-  writeAgeMs?: () => number;
   readonly #ticket: number;
   readonly #startedAtMs: number;
   #stored: StoredEntry | null = null;
@@ -132,7 +124,7 @@ export class Round {
   }
 
   /** Returns the write that `caller` must send. Later calls return the same one, which the store applies only once. */
-  beginWrite(caller: Caller, nowMs: number, idempotencyKey: string): ConditionalWrite {
+  beginWrite(caller: Caller, nowMs: number): ConditionalWrite {
     if (this.#write) {
       this.actor = caller;
       this.#write = { ...this.#write, isResent: true };
@@ -147,8 +139,7 @@ export class Round {
       content: this.draft,
       version,
       remainingTtlMs,
-      idempotencyKey,
-      attemptsInDoubt: new Set(),
+      pendingWrite: new PendingWrite(),
     };
     return this.#write;
   }
@@ -166,9 +157,7 @@ export class Round {
   fail(error: unknown): boolean {
     if (this.step === "ended") return false;
     const { status, code, outcome, neverApplied } = asRecord(error);
-    const isForgotten = (this.writeAgeMs?.() ?? 0) >= UPDATE_RESEND_MS_MAX + DEADLINE_MS_MAX;
     if (outcome === "applied") this.#end((_, result) => ("error" in result ? result : { error }));
-    else if (this.#write?.isResent && isForgotten) this.giveUp();
     else if (outcome === "unknown") this.#end(() => ({ error }));
     else if (this.#write?.isResent && !neverApplied) this.giveUp();
     else if (status === 412 || code === "contended") {

@@ -29,7 +29,6 @@ export interface Update extends Pick<Caller, "sharing"> {
 export interface UpdateRuntime {
   clock(): number;
   random(): number;
-  newIdempotencyKey(): string;
   /** Resolves early if the signal is aborted. */
   pause(ms: number, signal: AbortSignal | undefined): Promise<void>;
   keepAlive<Value>(work: Promise<Value>): Promise<Value>;
@@ -73,8 +72,7 @@ export async function updateValue(runtime: UpdateRuntime, update: Update): Promi
 
   async function write(round: Round) {
     me.storeCalls += 1;
-    round.writeAgeMs ??= () => clock() - round.sinceMs;
-    const conditional = round.beginWrite(me, clock(), runtime.newIdempotencyKey());
+    const conditional = round.beginWrite(me, clock());
     const isShared = round.members.size > 1;
     const send = async (writeSignal?: AbortSignal) => {
       try {

@@ -3,6 +3,7 @@
  * Runs the real `update` in simulated time, against one versioned key that applies each write once.
  */
 import { Simulation } from "../../../../../testing/simulation/simulation.ts";
+import type { PendingWrite } from "../../../../call/pending-write.ts";
 import { onAbort } from "../../../../platform/abortable.ts";
 import { KvError } from "../../../../problem.ts";
 import { decodeCopy, encodeJson, JSON_OR_BYTES } from "../../value-codec.ts";
@@ -34,7 +35,7 @@ export class SimulatedKey<Value> {
   computedMs = 0;
   oneWayMs = () => 50;
   readonly #name = keys++;
-  readonly #applied = new Set<string>();
+  readonly #applied = new Set<PendingWrite>();
   #stored: StoredEntry | null = null;
   #ids = 0;
 
@@ -67,7 +68,6 @@ export class SimulatedKey<Value> {
     const runtime: UpdateRuntime = {
       clock: () => world.clock() + this.computedMs,
       random: world.random,
-      newIdempotencyKey: () => `${this.#ids++}`,
       keepAlive: (work) => work,
       isOwnLimit: ({ code }) => code === "subrequests",
       pause(ms, abort) {
@@ -107,10 +107,10 @@ export class SimulatedKey<Value> {
     return this.world.run(Promise.all(calls.map((call) => call.catch((error) => error))));
   }
 
-  #apply({ content, version, idempotencyKey }: ConditionalWrite): void {
-    if (this.#applied.has(idempotencyKey)) return;
+  #apply({ content, version, pendingWrite }: ConditionalWrite): void {
+    if (this.#applied.has(pendingWrite)) return;
     if (version !== this.#stored?.version) throw CONFLICT;
-    this.#applied.add(idempotencyKey);
+    this.#applied.add(pendingWrite);
     this.#stored = { content, version: `${this.#ids++}` };
   }
 }

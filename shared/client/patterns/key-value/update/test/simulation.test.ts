@@ -10,6 +10,7 @@ import { History } from "../../../../../histories/history.ts";
 import { checkLinearizable } from "../../../../../histories/linearizability.ts";
 import type { Model } from "../../../../../histories/model.ts";
 import { asRecord } from "../../../../../kernel/as-record.ts";
+import { PendingWrite } from "../../../../call/pending-write.ts";
 import { Round } from "../round.ts";
 import { CONFLICT, outOfSubrequests, SimulatedKey, UNKNOWN } from "./fixture.ts";
 
@@ -146,9 +147,8 @@ const BUGS: Readonly<Record<string, () => unknown>> = {
       this: Round,
       caller,
       nowMs,
-      idempotencyKey,
     ) {
-      return { ...beginWrite.call(this, caller, nowMs, idempotencyKey), idempotencyKey };
+      return { ...beginWrite.call(this, caller, nowMs), pendingWrite: new PendingWrite() };
     }),
 };
 
