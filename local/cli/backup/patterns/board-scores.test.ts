@@ -63,3 +63,34 @@ it("still counts from the board's creation after the library has used up its att
   const requests = ATTEMPTS_MAX + 1;
   expect(await restore({ outage: requests, sleepsIn: requests })).toEqual([STOPPED, requests]);
 });
+
+it.for([
+  { status: 503, code: "redis_unavailable", expected: "ServiceFailed" },
+  { status: 409, code: "board_full", expected: "EntryRejectedError" },
+  { status: 422, code: "idempotency_mismatch", expected: "imported" },
+  { status: 400, code: "bad_body", expected: "imported" },
+])(
+  "ends with $expected if using up the first batch's key fails with $code",
+  async ({ status, code, expected }) => {
+    const signal = new AbortController().signal;
+    const connection = {
+      url: "http://127.0.0.1",
+      key: "key",
+      hasResponded: true,
+      log() {},
+      signal,
+    };
+    const client = connect(connection, async (_, { method, body }) => {
+      if (method === "GET") return Response.json({ mode: "increment" });
+      if (JSON.parse(`${body}`).requestId === undefined) return Response.json({});
+      return Response.json({ status, code, detail: "", retryable: status >= 500 }, { status });
+    })();
+    const line = { number: 1, entry: { board: "arena", member: "ann", score: 1 } };
+    const result = createScoreWriter(client, { prefix: "", isBackup: false })([line]).then(
+      () => "imported",
+      ({ name }) => name,
+    );
+    await vi.runAllTimersAsync();
+    expect(await result).toBe(expected);
+  },
+);

@@ -102,13 +102,20 @@ export function createScoreWriter(client: TargetClient, adapterOptions: AdapterO
       const reason = getRejection(error);
       if (reason !== null)
         throw new EntryRejectedError(batch[getRejectedIndex(error)] ?? first, reason);
-      // Use up the first batch's idempotency key, so that a later restore cannot add a backup on top of these scores.
-      if (mode === "set" && isSum && sent === 0)
-        await sendBatch(client, [first, first], { mode: "keep", requestId });
+      if (mode === "set" && isSum && sent === 0) await useUpKey(client, first, requestId);
       ranking.sent += batch.length;
     }
     return 0;
   };
+}
+
+/** Uses up the first batch's idempotency key, so that a later restore cannot add a backup on top of the imported scores. */
+async function useUpKey(client: TargetClient, first: Line<Score>, requestId: string) {
+  const { error } = await sendBatch(client, [first, first], { mode: "keep", requestId });
+  // The key is already used up, the ranking has expired, or an older service cannot add scores.
+  if (["idempotency_mismatch", "no_such_period", "bad_body"].includes(`${error?.code}`)) return;
+  const reason = getRejection(error);
+  if (reason !== null) throw new EntryRejectedError(first, reason);
 }
 
 async function startRankingImport(
