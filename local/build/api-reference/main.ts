@@ -17,6 +17,10 @@ import { CompactTheme, HeadingRouter } from "./theme.ts";
 
 const PUBLISHED = join(ROOT, "docs", "api");
 const GENERATED = join(ROOT, ".local", "api-pages");
+/** The heading of a method that is shown as optional, or without a signature. */
+const INCOMPLETE_METHOD = /^#+ (\w+\.\w+)\(\)(?:\?$|$(?!\n\n> ))/gm;
+/** Users implement these, so their methods really are optional. */
+const CALLBACKS = /^(?:HandlerOptions|WorkerHandlers)\./;
 
 const { options } = readCommandLine({
   usage: "npm run docs:api",
@@ -80,6 +84,12 @@ for (const name of exportedNames()) {
   const entry = new RegExp(`^## ~*${name}\\b(?!\\.)|Also exported as \`${name}\``, "m");
   if (!isOmitted(name) && !entry.test(text)) app.logger.error(`The export ${name} has no entry.`);
 }
+for (const [, name = ""] of text.matchAll(INCOMPLETE_METHOD)) {
+  if (CALLBACKS.test(name)) continue;
+  app.logger.error(
+    `${name} is shown as optional, or without its parameters. Declare it in an interface whose name ends in Api, and export that from signature-types.ts.`,
+  );
+}
 
 if (options.check) {
   const published = readPages(PUBLISHED);
@@ -87,7 +97,7 @@ if (options.check) {
     if (pages.get(name) === published.get(name)) continue;
     app.logger.error(`docs/api/${name} is outdated. Run: npm run docs:api`);
   }
-} else {
+} else if (!app.logger.hasErrors()) {
   rmSync(PUBLISHED, { recursive: true, force: true });
   cpSync(GENERATED, PUBLISHED, { recursive: true });
 }

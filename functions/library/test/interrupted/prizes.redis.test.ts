@@ -14,7 +14,7 @@ const STEPS = [
   "batch",
   "batch",
   "batch",
-  "request",
+  "destroy",
   "delete",
 ];
 const ON_TIME = { ann: 100, bob: 50, cid: 25 };
