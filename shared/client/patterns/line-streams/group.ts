@@ -2,6 +2,7 @@
  * @module
  * `topic.group`: a consumer group, and its dead letters.
  */
+import { warnOnce } from "../../../kernel/warnings.ts";
 import type { Service } from "../../call/call.ts";
 import type { CallOptions } from "../../call/call-types.ts";
 import type { Callable } from "../../methods/callable.ts";
@@ -153,6 +154,8 @@ export function createGroup(
     async redrive(options) {
       const [call, body] = splitOptions(options);
       if (isEmptyList(body.ids)) return { redriven: 0 };
+      if ("ids" in body && body.ids === undefined)
+        warnOnce("redrive got ids: undefined, so it sends all dead letters again.");
       return await invoke(`POST ${GROUP}/dead-letters/redrive`, { ...call, path, body });
     },
 

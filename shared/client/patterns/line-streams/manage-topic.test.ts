@@ -1,4 +1,6 @@
 import { expect, it } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
+import { createClient } from "../../index.ts";
 import { manageTopic } from "./manage-topic.ts";
 
 const search = (code: string, at: string, key?: string) => {
@@ -9,7 +11,7 @@ const search = (code: string, at: string, key?: string) => {
     detail: "Rejected.",
     errors: [{ at, message: "" }],
   };
-  return manageTopic(async () => ({ error }), { topic: "t" }).delayed({ key });
+  return manageTopic(async () => ({ error }), { topic: "t" }).delayed(key ? { key } : {});
 };
 
 it.for([
@@ -23,3 +25,20 @@ it.for([
     await expect(search(code, at, key)).rejects.toMatchObject({ code, detail });
   },
 );
+
+it("a filter that is undefined selects everything, which is logged once", async () => {
+  const warn = spyOnLog("warn");
+  const fetch = async () => Response.json({ messages: [], cursor: null });
+  const topic = createClient({ url: "http://kv.test", fetch }).topic("t");
+  const group = topic.group("g");
+  const lists = [topic.delayed, topic.retained, group.waiting, group.inFlight];
+  for (const list of lists) await Promise.all([list(), list({ limit: 1 }), list({ key: "ann" })]);
+  await group.redrive();
+  expect(warn).not.toHaveBeenCalled();
+  for (const list of lists) await list({ key: undefined });
+  await group.redrive({ ids: undefined });
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining("key: undefined")],
+    [expect.stringContaining("ids: undefined")],
+  ]);
+});
