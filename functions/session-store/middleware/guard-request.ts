@@ -61,7 +61,9 @@ async function copyWithHeader(request: Request, value: string): Promise<Request>
   headers.set(GUARD_HEADER, value);
   if (!request.bodyUsed && !request.body?.locked) return new Request(request, { headers });
   // A used body cannot be copied. The copy's is used up too, so that readers turn to Hono's cache, as they did before.
-  const copy = new Request(request, { headers, body: "" });
+  // A GET can arrive with a body, but cannot be given one.
+  const body = ["GET", "HEAD"].includes(request.method) ? null : "";
+  const copy = new Request(request, { headers, body });
   await copy.arrayBuffer();
   return copy;
 }
