@@ -10,7 +10,14 @@ import { commandText, DATA_DIR } from "../../command-support/install-location.ts
 import { ensureRedisServer } from "../../stack/dependencies/redis-server.ts";
 import { readInvocation } from "../project/invocation.ts";
 import { configIn, findConfig } from "../project/locate.ts";
-import { environmentNames, findProject, type Project } from "../project/project.ts";
+import {
+  environmentNames,
+  findCfConfig,
+  findProject,
+  type Project,
+  SKIPPED_CF_CONFIG,
+  usesCf,
+} from "../project/project.ts";
 import { checkMachine, type Finding } from "./checks.ts";
 import { findOrBuildK6 } from "./k6.ts";
 import { checkProject } from "./project-checks.ts";
@@ -89,6 +96,7 @@ async function checkEverything(): Promise<number> {
   print(projectFindings);
   if (configIn(project.dir) !== project.file?.path)
     log("\nWrangler's file was not checked, because cf ignores it.");
+  else if (!usesCf(project) && findCfConfig(project) !== null) log(`\n${SKIPPED_CF_CONFIG}`);
   if (project.environment === undefined && others.length > 0)
     log(`\nTo check another environment, pass --env: ${others.join(", ")}.`);
   return isMissing([...machineFindings, ...projectFindings]) ? 1 : 0;

@@ -8,8 +8,10 @@ import { asText } from "../project/config-file.ts";
 import { OUTPUT_PATH } from "../project/framework.ts";
 import {
   environmentNames,
+  findCfConfig,
   isConfigIgnored,
   type Project,
+  SKIPPED_CF_CONFIG,
   setting,
   settingPath,
   usesCf,
@@ -44,6 +46,10 @@ export function planScriptConfigs(plan: Plan, project: Project, worker: WorkerCo
         { isRequired: ["dev", "deploy"].includes(script) },
       );
   }
+  const cfConfig = findCfConfig(project);
+  const isUsed = scriptCommands(project).some(({ host }) => host === "cf");
+  if (cfConfig !== null && !planned.has(cfConfig) && !isUsed)
+    plan.leave(SKIPPED_CF_CONFIG, { isRequired: false });
 }
 
 export function planConfig(plan: Plan, project: Project, worker: WorkerCode): void {

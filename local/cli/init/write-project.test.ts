@@ -823,13 +823,14 @@ describe("a project with both configurations", () => {
     const { output } = app.apply("bloom-sstable");
     return {
       cf: output.includes("SstableStore: exports.durableObject"),
+      ...(output.includes("cloudflare.config.ts was skipped") ? { namesSkipped: true } : {}),
       wrangler: app.read("wrangler.jsonc") !== WRANGLER,
     };
   };
 
   it.for([
     ["cf dev", "cf deploy", { cf: true, wrangler: false }],
-    ["wrangler dev", "wrangler deploy", { cf: false, wrangler: true }],
+    ["wrangler dev", "wrangler deploy", { cf: false, wrangler: true, namesSkipped: true }],
     ["wrangler dev", "cf deploy", { cf: true, wrangler: true }],
     ["cf dev", "wrangler deploy", { cf: true, wrangler: true }],
   ] as const)("with %s and %s changes %j", ([dev, deploy, expected], { expect }) => {

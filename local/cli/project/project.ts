@@ -35,6 +35,17 @@ export function findProject(environment = process.env["CLOUDFLARE_ENV"]): Projec
   return path === null ? null : readProject(deployedConfig(path), environment || undefined);
 }
 
+/** Returns the `cloudflare.config.ts` in the project's folder, unless there is none or the framework ignores it. */
+export function findCfConfig(project: Project): string | null {
+  const path = join(project.dir, CF_CONFIG);
+  return existsSync(path) && !isConfigIgnored({ ...project, file: { path, text: "" } })
+    ? path
+    : null;
+}
+
+/** `cf migrate` does not change the scripts, so they may be out of date. */
+export const SKIPPED_CF_CONFIG: string = `${CF_CONFIG} was skipped, because your deploy script does not use cf. If you deploy with cf, set that script to cf deploy, and run this again.`;
+
 /** The commands that show which tool a project uses, with the stronger evidence first. */
 const TOOL_COMMANDS = ["deploy|upload|(?:workers )?versions", "dev|build"].map(
   (commands) =>
@@ -49,9 +60,8 @@ const TOOL_COMMANDS = ["deploy|upload|(?:workers )?versions", "dev|build"].map(
  */
 export function deployedConfig(path: string): string {
   const project = unconfiguredProject(dirname(path));
-  const cfPath = join(project.dir, CF_CONFIG);
-  if (!existsSync(cfPath) || isConfigIgnored({ ...project, file: { path: cfPath, text: "" } }))
-    return path;
+  const cfPath = findCfConfig(project);
+  if (cfPath === null) return path;
   const { deploy = "", ...others } = project.manifest?.scripts ?? {};
   const scripts = [deploy, ...Object.values(others)].join("\n");
   const tool = TOOL_COMMANDS.map((command) => command.exec(scripts)?.[1]).find(Boolean);
