@@ -7,7 +7,7 @@ import type { TopicAddress } from "../../../shared/config/topic-sender.ts";
 import type { BatchMessage } from "../write-types.ts";
 
 export const LANE_MESSAGES_MAX = 100_000;
-export const LANE_BYTES_MAX = 64 * 1_024 * 1_024;
+export const LANE_BYTES_MAX: number = 64 * 1_024 * 1_024;
 export const PENDING_TOPICS_MAX = 100;
 
 export interface LaneSize {
