@@ -54,7 +54,8 @@ Object.assign(globalThis, {
     currentEvent().redis += 1;
     if (world.redis.rejects-- > 0) return await realFetch(to, { ...init, headers: {} });
     const response = await realFetch(to, init);
-    if (world.redis.loses-- <= 0) return response;
+    // A probe that succeeds keeps the retries going, which takes the most requests.
+    if (String(init?.body).includes("PING") || world.redis.loses-- <= 0) return response;
     await response.text();
     throw new Error("Network connection lost.");
   },
