@@ -48,6 +48,7 @@ Date.now = () => machineNow() + world.aheadMs;
 const record = (line: unknown) => void world.log.push(String(line));
 Object.assign(console, { warn: record, error: record });
 
+const realSetTimeout = globalThis.setTimeout;
 const realFetch = globalThis.fetch;
 Object.assign(globalThis, {
   async fetch(to: string, init?: RequestInit) {
@@ -177,6 +178,12 @@ const controls = (env: Env) => ({
   alarm: (name: string) => world.alarms.get(name) ?? null,
   holdAlarms(isHolding: boolean) {
     world.isHoldingAlarms = isHolding;
+  },
+  /** Makes long timeouts ten times longer, so that a stalled machine does not reach them. */
+  stretchTimers(isStretched: boolean) {
+    const stretched = (run: () => void, ms: number) =>
+      realSetTimeout(run, ms < 1_000 ? ms : 10 * ms);
+    Object.assign(globalThis, { setTimeout: isStretched ? stretched : realSetTimeout });
   },
   loseAlarm: (name: string) => world.alarms.delete(name),
   /** Lets time pass until the store's alarm is due, and runs it. Returns false if there is none. */

@@ -1,7 +1,10 @@
 /** @module Starts `app.ts` in its own workerd, and drives it. */
 
 import { keyHash } from "../../../../local/stack/supervisor/secrets.ts";
-import { bundleSource } from "../../../../local/testing/processes/bundle-source.ts";
+import {
+  bundleSource,
+  withLongFirstAttempt,
+} from "../../../../local/testing/processes/bundle-source.ts";
 import {
   moduleWorker,
   QUIET,
@@ -43,7 +46,7 @@ export async function startApp({ redis, hasMonitor = true, hasBucket, owner }: A
       dir: import.meta.dirname,
     },
   );
-  const code = await bundle;
+  const code = withLongFirstAttempt(await bundle);
   const instance = `i${crypto.randomUUID().slice(0, 8)}`;
   const keys = Object.entries(KEYS).map(([id, scopes]) => {
     return { id, sha256: keyHash(id), tenant: "main", scopes };

@@ -67,6 +67,12 @@ class History {
       () => app.control("failSends", topic, this.#pick(["lost", "hold-before", "hold-after"])),
       () => app.control("failSends", topic, null),
       () => app.control("failRedis", this.#pick([{ loses: 1 }, { rejects: 1 }])).then(batch),
+      async () => {
+        for (const each of this.#topics) await app.control("failSends", each, "lost");
+        await batch();
+        await app.settle();
+        for (const each of this.#topics) await app.control("failSends", each, null);
+      },
       store.crash,
       store.ring,
       () => this.#consume(store.tenant, topic),
@@ -95,7 +101,7 @@ class History {
   }
 
   async #batch({ db, tenant, path }: { tenant: string } & ReturnType<typeof app.openStore>) {
-    const send = numbers(this.#pick([1, 2, 5])).map(() => {
+    const send = numbers(this.#pick([1, 3, 6])).map(() => {
       const [topic, key] = [this.#pick(this.#topics), this.#pick(KEYS)];
       this.#number += 1;
       const payload = { line: `${tenant} ${topic} ${path.store} ${key}`, number: this.#number };

@@ -96,7 +96,7 @@ describe("a caller that may write the store", () => {
   });
 });
 
-describe("the Worker that owns the store", () => {
+describe("the Worker that owns the store", { tags: "exhaustive" }, () => {
   const OLDER_OWNER = `import { DurableObject } from "cloudflare:workers";
     export class SstableStore extends DurableObject {}
     export class StreamMonitor extends DurableObject {}

@@ -24,19 +24,17 @@ async function createFullTopic(maxLength = 1) {
   await topic.group("g", {}).waiting();
   await topic.sendAll(numbers(maxLength).map(() => ({ payload: "old" })));
   const makeRoom = () =>
-    app
-      .client()
-      .request("DELETE /line-streams/topics/{topic}/groups/{group}", {
-        path: { topic: name, group: "g" },
-      });
+    app.client().request("DELETE /line-streams/topics/{topic}/groups/{group}", {
+      path: { topic: name, group: "g" },
+    });
   return { name, makeRoom };
 }
 
-/** A store with committed messages whose first send has failed. */
-async function withPending(payloads: readonly unknown[], prefix?: string) {
-  const [store, topic] = [app.openStore(prefix), uniqueName()];
+/** A store that has failed to send these batches of messages. */
+async function withPending(...batches: readonly (readonly unknown[])[]) {
+  const [store, topic] = [app.openStore(), uniqueName()];
   await app.control("failRedis", { rejects: 1e9 });
-  await store.send(messagesTo(topic, payloads));
+  for (const payloads of batches) await store.send(messagesTo(topic, payloads));
   await app.control("failRedis", {});
   return { store, topic };
 }
@@ -84,10 +82,8 @@ describe("a batch's messages", () => {
   });
 
   it("are split into groups of 1 MiB", async ({ expect }) => {
-    const { store, topic } = await withPending([0]);
-    for (const _ of numbers(2))
-      await store.send(messagesTo(topic, Array(10).fill("x".repeat(65_000))));
-    await app.takeEvents();
+    const large = Array(10).fill("x".repeat(65_000));
+    const { store, topic } = await withPending([0], large, large);
     await store.ringAll();
     expect(await store.kv.topic(topic).stats()).toMatchObject({ length: 21 });
     // The ID of each group's first message is part of its idempotency key, which Redis retains.
@@ -174,6 +170,7 @@ describe("a topic that takes no messages", () => {
     expect(await app.takeLog()).toContain(
       `${store.path.store} could not send to the topic "${full.name}", and will retry (backlog_full)`,
     );
+    await app.control("takeMetrics");
     await app.control("pass", 150_000);
     await store.ring();
     expect(await app.control("takeMetrics")).not.toContain("outbox_stalled");
@@ -333,8 +330,7 @@ describe("a damaged message", () => {
     ["position", "position = 9223372036854775807", ["first", "third"]],
     ["lane", "lane = CAST(lane || x'ff' AS BLOB)", ["first", "third"]],
   ] as const)("is reported and never sent (%s)", async ([, damage, sent], { expect }) => {
-    const { store, topic } = await withPending(["first"]);
-    await store.send(messagesTo(topic, ["second", "third"]));
+    const { store, topic } = await withPending(["first"], ["second", "third"]);
     expect(await store.sql(`UPDATE outbox SET ${damage} WHERE position = 2`)).toEqual([]);
     await store.crash();
     await store.ring();
@@ -353,14 +349,23 @@ describe("a damaged message", () => {
 });
 
 describe("destroy", () => {
-  it("first sends what it can, whatever its backoff, and logs what it drops", async ({
-    expect,
-  }) => {
-    const full = await createFullTopic();
+  it("first sends what it can, whatever its backoff", async ({ expect }) => {
     const { store, topic } = await withPending([1]);
+    await app.control("failRedis", { rejects: 1e9 });
+    await app.control("pass", HOUR_MS);
+    await store.ring();
+    await app.control("failRedis", {});
+    await app.control("stretchTimers", true);
+    await store.db.destroy();
+    await app.control("stretchTimers", false);
+    expect(await store.payloads(topic)).toEqual([1]);
+    expect(await app.takeLog()).not.toContain("was destroyed");
+  });
+
+  it("drops and logs what it cannot send", async ({ expect }) => {
+    const [store, full] = [app.openStore(), await createFullTopic()];
     await store.send(messagesTo(full.name, [1, 2]));
     await store.db.destroy();
-    expect(await store.payloads(topic)).toEqual([1]);
     expect(await app.takeLog()).toContain(
       `destroyed with 2 unsent messages for the topic "${full.name}"`,
     );

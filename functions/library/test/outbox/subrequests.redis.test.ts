@@ -8,10 +8,9 @@ const TABLES = 9;
 
 const { redis } = useTestStores("redis");
 
-it("keeps every event of a sending store within the Free plan's subrequests", async ({
-  expect,
-  onTestFinished,
-}) => {
+it("keeps every event of a sending store within the Free plan's subrequests", {
+  tags: "exhaustive",
+}, async ({ expect, onTestFinished }) => {
   const app = await startApp({ redis, hasBucket: true });
   onTestFinished(app.stop);
   const store = app.openStore();
