@@ -4,7 +4,7 @@ import type { Service } from "../call/call.ts";
 import { PendingWrite } from "../call/pending-write.ts";
 import { DEFINITION_TTL_MS, REFRESH_RETRY_MS, REFRESH_TIMEOUT_MS } from "../limits.ts";
 import type { Problem } from "../problem.ts";
-import { ensureDefinition } from "./ensure-definition.ts";
+import { ensureDefinition, forgetDefinitions } from "./ensure-definition.ts";
 
 const UNAVAILABLE = {
   code: "redis_unavailable",
@@ -36,7 +36,7 @@ function board() {
     state.puts.push(deadlineMs);
     return state.putError ? { error: state.putError } : { data: {} };
   });
-  return { state, top: () => dispatch("GET /leaderboard/boards/{board}/top", {}) };
+  return { state, service, top: () => dispatch("GET /leaderboard/boards/{board}/top", {}) };
 }
 
 describe("a definition that cannot be stored", () => {
@@ -92,4 +92,18 @@ describe("a write that is sent again after its definition was stored", () => {
       "POST /leaderboard/boards/{board}/scores true",
     ]);
   });
+});
+
+it("stores a forgotten definition again, even if another key deleted its resource", async ({
+  expect,
+}) => {
+  const { state, service, top } = board();
+  await top();
+  forgetDefinitions(service, { board: "aren" });
+  forgetDefinitions({ ...service, tenant: "other" }, { board: "arena" });
+  await top();
+  expect(state.puts).toHaveLength(1);
+  forgetDefinitions({ ...service, key: "admin" }, { board: "arena" });
+  await top();
+  expect(state.puts).toHaveLength(2);
 });
