@@ -20,7 +20,7 @@ const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly stri
   "line-streams": [
     "patterns/line-streams/methods.ts",
     "patterns/line-streams/outgoing-message.ts",
-    "patterns/line-streams/group.ts",
+    "patterns/line-streams/topic-group.ts",
     "patterns/line-streams/manage-topic.ts",
     "patterns/line-streams/topic-definition.ts",
     "patterns/line-streams/consume.ts",
