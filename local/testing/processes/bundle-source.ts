@@ -1,18 +1,20 @@
 /** @module Bundles a test's own Worker from the checkout's source, for Miniflare. */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { build, type Plugin } from "esbuild";
-import manifest from "../../../package.json" with { type: "json" };
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 import { ROOT } from "../../command-support/install-location.ts";
 
-const ENTRY_POINTS: Readonly<Record<string, string | { default: string }>> = manifest.exports;
+const ENTRY_POINTS: Readonly<Record<string, string | { default: string }>> = JSON.parse(
+  readFileSync(join(ROOT, "package.json"), "utf8"),
+).exports;
 
 /** Resolves the package's entry points to the checkout's source, so that the manual's examples run as they stand. */
 const ownPackage: Plugin = {
   name: "own-package",
   setup({ onResolve }) {
     onResolve({ filter: /^edge-kv-patterns(\/|$)/ }, ({ path }) => {
-      const entry = ENTRY_POINTS[path.replace(manifest.name, ".")];
+      const entry = ENTRY_POINTS[path.replace("edge-kv-patterns", ".")];
       if (typeof entry !== "object") return undefined;
       return { path: join(ROOT, entry.default.replace("dist/", "").replace(/js$/, "ts")) };
     });
