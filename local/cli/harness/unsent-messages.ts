@@ -3,7 +3,12 @@ import type { Invoke } from "../../../shared/client/methods/invoke.ts";
 import { KvError } from "../../../shared/client/problem.ts";
 
 /** The tooling mount does not serve stores, the Worker has none, or this one is too damaged to open. */
-const NO_STATS_CODES: readonly string[] = ["not_found", "not_configured", "corrupt"];
+const NO_STATS_CODES: readonly string[] = [
+  "no_such_endpoint",
+  "not_found",
+  "not_configured",
+  "corrupt",
+];
 
 function unlessNoStats(error: unknown): null {
   if (error instanceof KvError && NO_STATS_CODES.includes(error.code)) return null;
