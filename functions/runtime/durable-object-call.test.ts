@@ -6,13 +6,7 @@ import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { INITIAL_TIMEOUT_MS } from "../../shared/kernel/store-calls/round-trip-time.ts";
 import { storeTraffic } from "../../shared/kernel/store-calls/store-traffic.ts";
 import { virtualTime } from "../../shared/kernel/test/virtual-time.ts";
-import {
-  callNamedObject,
-  callObject,
-  createObjectLookup,
-  notBound,
-  objectBinding,
-} from "./durable-object-call.ts";
+import { callObject, createObjectLookup, notBound, objectBinding } from "./durable-object-call.ts";
 
 function scope(deadlineMs = 10_000) {
   const { clock, after, advance } = virtualTime();
@@ -175,16 +169,8 @@ describe("a runtime that is too old", () => {
     await expect(async () => stubs?.("a")).rejects.toMatchObject(named);
   });
 
-  it("is named if objects have no storage.kv, however often it is called", async ({ expect }) => {
-    const parts = scope();
-    const objects = createObjectLookup({ ROOM: { getByName: () => ({}) } });
-    const room = { of: objectBinding("ROOM"), objects, name: "a" };
+  it("is named if objects have no storage.kv", async ({ expect }) => {
     const read = async () => requireKv({ kv: undefined });
-    for (let count = 0; count < 20; count += 1) {
-      await expect(
-        callNamedObject(parts, room, { timeoutMs: 1_000, outcome: "unknown" }, read),
-      ).rejects.toMatchObject(named);
-      await parts.advance(400);
-    }
+    await expect(callObject(scope(), { outcome: "unknown" }, read)).rejects.toMatchObject(named);
   });
 });

@@ -254,6 +254,7 @@ describe("llms.txt", () => {
     expect(Object.keys(files)).toEqual([
       "wrangler.toml",
       "src/index.ts",
+      "src/register.ts",
       "test/worker.test.ts",
       "src/own.ts",
     ]);
