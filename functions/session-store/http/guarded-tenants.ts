@@ -16,7 +16,13 @@ export const GUARD_HEADER = "Kv-Guarded-Tenant";
 
 type RequestHeaders = Pick<Headers, "get">;
 
-/** The tenant of each request's innermost guard. Earlier versions use it too. */
+interface Guard {
+  /** Identifies the Hono app or the call of `withSession` that is serving the request. */
+  readonly app?: object | undefined;
+  readonly tenant: GuardedTenant;
+}
+
+/** The tenant that each request passes on. Earlier versions use it too. */
 const guardedTenants = /* @__PURE__ */ isolateWide(
   "guarded-tenants@1",
   () => new WeakMap<RequestHeaders, GuardedTenant>(),
@@ -25,7 +31,7 @@ const guardedTenants = /* @__PURE__ */ isolateWide(
 /** All the guards that are serving each request. They may run concurrently, and end in any order. */
 const activeGuards = /* @__PURE__ */ isolateWide(
   "active-guards@1",
-  () => new WeakMap<RequestHeaders, { readonly tenant: GuardedTenant }[]>(),
+  () => new WeakMap<RequestHeaders, Guard[]>(),
 );
 
 /** Returns the tenant of the guard that is serving this very request. */
@@ -41,23 +47,35 @@ export function admittedTenant(request: {
   return request.tenant === undefined ? request.req.header(GUARD_HEADER) : request.tenant;
 }
 
-/** Lets whatever gets these headers inherit `tenant`, until `serve` ends. */
+/** Lets whatever gets these headers inherit the guard's tenant, until `serve` ends. */
 export async function withGuardedTenant<Result>(
   headers: RequestHeaders,
-  tenant: GuardedTenant,
+  { app, tenant }: Guard,
   serve: () => Result | Promise<Result>,
 ): Promise<Result> {
   if (tenant === undefined) return await serve();
-  const guard = { tenant };
+  const guard = { app, tenant };
   const guards = activeGuards.get(headers) ?? [{ tenant: guardedTenants.get(headers) }];
   guards.push(guard);
   activeGuards.set(headers, guards);
-  guardedTenants.set(headers, tenant);
+  guardedTenants.set(headers, agreedTenant(headers, guards));
   try {
     return await serve();
   } finally {
     guards.splice(guards.indexOf(guard), 1);
-    guardedTenants.set(headers, guards.at(-1)?.tenant);
+    guardedTenants.set(headers, agreedTenant(headers, guards));
     if (guards.length === 1) activeGuards.delete(headers);
   }
+}
+
+/**
+ * Within one app, the innermost guard decides. Other apps may be nested or run side by side, and there is no telling
+ * which of them passes the request on. So nobody is admitted while they disagree with each other, or with the header.
+ */
+function agreedTenant(headers: RequestHeaders, guards: readonly Guard[]): GuardedTenant {
+  const innermost = new Map(guards.map(({ app, tenant }) => [app, tenant]));
+  const tenants = [...innermost.values()].filter((tenant) => tenant !== undefined);
+  if (tenants.length === 0) return undefined;
+  const expected = headers.get(GUARD_HEADER) ?? tenants[0];
+  return tenants.every((tenant) => tenant === expected) ? expected : null;
 }

@@ -15,6 +15,9 @@ import {
 /** Stands for null in the header. It is not a valid name, so it admits nobody. */
 const NO_TENANT = "(none)";
 
+/** Up to this size, the original's body stays readable. A copy takes over any other, so that no upload is buffered. */
+const SHARED_BODY_BYTES_MAX = 1024 * 1024;
+
 const toHeaderValue = (tenant: GuardedTenant) => tenant ?? NO_TENANT;
 
 /**
@@ -29,28 +32,36 @@ export async function guardRequest(
   serve: () => Promise<unknown>,
 ): Promise<void> {
   const original = req.raw.headers;
-  if (!needsHeader(original, own)) {
-    await withGuardedTenant(original, own, serve);
+  const inherited = inheritedTenant(original);
+  const guard = { app: req, tenant: own };
+  // The original must go on hiding a cookie that only this guard admits.
+  const isHiddenOutside = inherited !== own && hasForeignCookie(original, inherited);
+  if (!isHiddenOutside && !needsHeader(original, own)) {
+    await withGuardedTenant(original, guard, serve);
     return;
   }
   req.raw = await copyWithHeader(req.raw, toHeaderValue(own));
-  const serveCopy = () => withGuardedTenant(req.raw.headers, own, serve);
+  const serveCopy = () => withGuardedTenant(req.raw.headers, guard, serve);
   try {
     // The app may still hold the original. If that has a guard, it keeps it, because other apps may be serving it too.
-    if (inheritedTenant(original) === undefined) await withGuardedTenant(original, own, serveCopy);
+    if (inherited === undefined) await withGuardedTenant(original, guard, serveCopy);
     else await serveCopy();
   } finally {
-    // Without an outer guard the header stays, for work that outlasts the route, such as a streamed response. A value
-    // that the original had may be a guard's or the visitor's, so neither that tenant nor this one is admitted.
-    const hadGuard = outer !== undefined || original.has(GUARD_HEADER);
-    if (hadGuard && req.raw.headers.has(GUARD_HEADER))
-      req.raw.headers.set(GUARD_HEADER, toHeaderValue(outer));
+    // The header stays, for work that outlasts the route, such as a streamed response. Earlier middleware gets the same
+    // request back, so if that belongs to another tenant, neither of the two is admitted.
+    const isDisputed = (outer !== undefined && outer !== own) || original.has(GUARD_HEADER);
+    if (isDisputed && req.raw.headers.has(GUARD_HEADER))
+      req.raw.headers.set(GUARD_HEADER, NO_TENANT);
   }
 }
 
 function needsHeader(headers: Headers, tenant: GuardedTenant): boolean {
   const named = headers.get(GUARD_HEADER);
-  if (named !== null) return named !== toHeaderValue(tenant);
+  return named === null ? hasForeignCookie(headers, tenant) : named !== toHeaderValue(tenant);
+}
+
+function hasForeignCookie(headers: Headers, tenant: GuardedTenant): boolean {
+  if (tenant === undefined) return false;
   const claimed = claimedTenants(headers.get("Cookie") ?? "");
   return claimed.some((stored) => !isAdmitted({ tenant: stored }, tenant));
 }
@@ -59,11 +70,16 @@ function needsHeader(headers: Headers, tenant: GuardedTenant): boolean {
 async function copyWithHeader(request: Request, value: string): Promise<Request> {
   const headers = new Headers(request.headers);
   headers.set(GUARD_HEADER, value);
-  if (!request.bodyUsed && !request.body?.locked) return new Request(request, { headers });
-  // A used body cannot be copied. The copy's is used up too, so that readers turn to Hono's cache, as they did before.
   // A GET can arrive with a body, but cannot be given one.
-  const body = ["GET", "HEAD"].includes(request.method) ? null : "";
-  const copy = new Request(request, { headers, body });
-  await copy.arrayBuffer();
-  return copy;
+  const takesBody = !["GET", "HEAD"].includes(request.method);
+  if (request.bodyUsed || request.body?.locked) {
+    // A used body cannot be copied. The copy's is used up too, so that readers turn to Hono's cache, as they did before.
+    const copy = new Request(request, { headers, body: takesBody ? "" : null });
+    await copy.arrayBuffer();
+    return copy;
+  }
+  const bytes = Number(headers.get("Content-Length"));
+  const isSmall = takesBody && bytes > 0 && bytes <= SHARED_BODY_BYTES_MAX;
+  if (!isSmall) return new Request(request, { headers });
+  return new Request(request, { headers, body: await request.clone().arrayBuffer() });
 }

@@ -64,8 +64,8 @@ export interface SessionOptions<E extends SessionEnv> {
    * inherit nothing, so it needs this option too. If the result is missing or is not a valid name, nobody is admitted,
    * and a sign-in gets 400 `bad_name`. If the function throws, the route does not run.
    *
-   * If the request has another tenant's cookie, `c.req.raw` becomes a copy with the header `Kv-Guarded-Tenant`, and
-   * takes over the body. Pass that copy on, with its headers.
+   * If the request has another tenant's cookie, `c.req.raw` becomes a copy with the header `Kv-Guarded-Tenant`. Pass
+   * that copy on, with its headers. The original's body stays readable only with a `Content-Length` of up to 1 MiB.
    *
    * @example
    * app.use(session({ tenant: (c) => findTenant(new URL(c.req.url).hostname) }));

@@ -53,7 +53,7 @@ export interface WithSessionOptions {
    *
    * Until its handler returns, `withSession` also guards whatever gets the same request object, such as a Hono app.
    * **It cannot guard a copy,** which `mount()`, `bodyLimit` and some frameworks make, so code behind those needs its own
-   * `tenant`. Calls of `withVisitor` are independent of each other, so pass it to each.
+   * `tenant`, as does work that outlasts the handler. Calls of `withVisitor` are independent of each other, so pass it to each.
    */
   readonly tenant?:
     | (() => string | null | undefined | Promise<string | null | undefined>)
@@ -103,7 +103,9 @@ export async function withSession(
   if (cookies !== undefined) assertCookieStore(cookies);
   const exchange = plainExchange(request, env, cookies);
   const guarded = (visitor: Visitor) =>
-    withGuardedTenant(request.headers, exchange.tenant, () => handler(visitor));
+    withGuardedTenant(request.headers, { app: exchange, tenant: exchange.tenant }, () =>
+      handler(visitor),
+    );
   const thrown = await withRenewal(request.headers, options.renew, (renew) =>
     serveVisitor(exchange, guarded, { ...options, renew, tenant }),
   );

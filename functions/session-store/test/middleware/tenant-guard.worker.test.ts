@@ -57,6 +57,12 @@ const JSON_TEXT = {
   body: TEXT,
   headers: { "Content-Type": "application/json", "Content-Length": `${TEXT.length}` },
 };
+/** By default, Hono cannot mount a request whose body is used up. */
+const mountWithNewBody = (inner: Hono) =>
+  new Hono().all(
+    "/*",
+    mount(inner.fetch, { replaceRequest: (used) => new Request(used, { body: TEXT }) }),
+  );
 const streamed = () => ({
   body: new Blob([TEXT]).stream(),
   headers: { "Content-Type": "application/json" },
@@ -137,14 +143,10 @@ describe("the tenant's guard", () => {
   it.for(TABLE)(
     "of $guard holds through $way if the body is $name",
     async ({ guard, way, name, init, read }) => {
-      const guarded = (inner: Hono) =>
-        afterReading(read, GUARDS[guard](of("south"), WAYS[way](inner)));
-      // Hono itself cannot mount a request whose body is used up.
-      const isBroken = way === "mount" && read !== undefined;
-      for (const inner of Object.values(APPS)) {
-        const expected = isBroken ? ["TypeError", "TypeError"] : ["nobody", "south"];
-        expect(await admittedOfBoth(guarded(inner()), init)).toEqual(expected);
-      }
+      const reach = way === "mount" && read !== undefined ? mountWithNewBody : WAYS[way];
+      const guarded = (inner: Hono) => afterReading(read, GUARDS[guard](of("south"), reach(inner)));
+      for (const inner of Object.values(APPS))
+        expect(await admittedOfBoth(guarded(inner()), init)).toEqual(["nobody", "south"]);
       // Only the app that has read a body has it in its cache, and can pass it to the mounted routes.
       const mounted = afterReading(read, sessionStore({ caller: () => null }));
       const isOneApp = guard === "session" && way === "route";
@@ -167,6 +169,7 @@ describe("the tenant's guard", () => {
       const apps = [
         ...Object.values(APPS).map((app) => app(of("north"))),
         GUARDS.session(of("north"), WAYS.mount(APPS.session())),
+        GUARDS.session(of("north"), WAYS.fetch(APPS.session())),
       ];
       for (const inner of apps)
         expect(
@@ -244,25 +247,56 @@ describe("the tenant's guard", () => {
         c.res = await APPS.session().fetch(new Request(c.req.raw), c.env);
       })
       .route("/", APPS.session(of("north")));
-    expect(await admittedOfBoth(inSouth(afterwards))).toEqual(["nobody", "south"]);
+    expect(await admitted(inSouth(afterwards), request(north))).toBe("nobody");
   });
 
-  it("is not lifted by an app that serves the same request concurrently", async () => {
-    const [entered, finished] = [gate(), gate()];
-    const waiting = new Hono().all("*", async (c) => {
-      entered.open();
-      await finished.opened;
-      return c.text("");
-    });
-    const both = new Hono().all("*", async (c) => {
-      const sibling = call(GUARDS.session(of("north"), waiting))(c);
+  it("admits neither tenant in work that outlasts an inner guard", async () => {
+    const contexts: Context[] = [];
+    const saving = new Hono().all("*", (c) => c.json(contexts.push(c)));
+    await admittedOfBoth(inSouth(GUARDS.session(of("north"), saving)));
+    const late = await Promise.all(contexts.map((c) => admitted(APPS.session(), c.req.raw)));
+    expect(late).toEqual(["nobody", "nobody"]);
+  });
+
+  it("hides an inner guard's session from earlier middleware behind mount()", async () => {
+    const inner = new Hono()
+      .use(optional())
+      .use(async (c: Context, next) => {
+        await next();
+        c.res = tenantOf(c.get("session"));
+      })
+      .route("/", APPS.session(of("north")));
+    expect(await admitted(inSouth(WAYS.mount(inner)), request(north))).toBe("nobody");
+  });
+
+  /** Runs `inner` while a sibling, which is guarded for the north, is serving the same request. */
+  function besideNorth(sibling: keyof typeof GUARDS, inner: Hono): Hono {
+    return new Hono().all("*", async (c) => {
+      const [entered, finished] = [gate(), gate()];
+      const waiting = new Hono().all("*", async () => {
+        entered.open();
+        await finished.opened;
+        return new Response();
+      });
+      const served = call(GUARDS[sibling](of("north"), waiting))(c);
       await entered.opened;
-      const response = await call(APPS.session())(c);
+      const response = await call(inner)(c);
       finished.open();
-      await sibling;
+      await served;
       return response;
     });
-    expect(await admitted(inSouth(both), request(north))).toBe("nobody");
+  }
+
+  it.for(DOORS)("of %s is not lifted behind %s by a concurrent app", async ([guard, way]) => {
+    for (const sibling of ["session", "withSession"] as const) {
+      const seenBy = (inner: Hono) =>
+        admitted(
+          GUARDS[guard](of("south"), WAYS[way](besideNorth(sibling, inner))),
+          request(north),
+        );
+      const seen = [await seenBy(APPS.session()), await seenBy(APPS.session(of("north")))];
+      expect(seen, sibling).toEqual(["nobody", "north"]);
+    }
   });
 
   it("lasts until the last of its concurrent calls has ended", async () => {
@@ -340,6 +374,25 @@ describe("the tenant's guard", () => {
       ]);
   });
 
+  it("copies a request whose body has a reader, but is not yet used", async () => {
+    const app = afterReading(
+      (c) => c.req.raw.body?.getReader(),
+      inSouth(WAYS.fetch(APPS.session())),
+    );
+    expect(await admittedOfBoth(app, streamed)).toEqual(["nobody", "south"]);
+  });
+
+  it("leaves a small body in the original for a fallback, but buffers no upload", async () => {
+    const large = { body: "x".repeat(2_000_000), headers: { "Content-Length": "2000000" } };
+    const left = [];
+    for (const init of [JSON_TEXT, large, streamed()]) {
+      const sent = request(north, init);
+      await inSouth(new Hono()).fetch(sent, env);
+      left.push(await sent.text().catch((error: Error) => error.name));
+    }
+    expect(left).toEqual([TEXT, "TypeError", "TypeError"]);
+  });
+
   it("keeps the signal and the decision about `renew` in a copy", async () => {
     const warn = spyOnLog("warn");
     const visitor = new AbortController();
@@ -408,6 +461,13 @@ describe("the tenant's guard", () => {
         ]);
       },
     );
+
+    it("inherit an app's innermost tenant, but never that of a concurrent app", async () => {
+      const nested = inSouth(GUARDS.session(of("north"), WAYS.fetch(signingIn())));
+      expect(await admitted(nested, request(""))).toBe("north");
+      const beside = await inSouth(besideNorth("session", signingIn())).fetch(request(""), env);
+      expect([beside.status, beside.headers.get("Set-Cookie")]).toEqual([400, null]);
+    });
 
     it("never take the tenant from the header", async () => {
       const warn = spyOnLog("warn");
