@@ -76,7 +76,7 @@ export async function sendHeartbeats(
         // A retry cannot save this lease, and the service would blame its store for missing a tiny deadline. So only
         // the wait for the response ends with the lease.
         const reply = renew({ ...timeout, timeoutMs: REQUEST_TIMEOUT_MS });
-        result = (await Promise.race([reply, pause(leftMs(), workEnded)])) ?? undefined;
+        result = await waitAtMost(leftMs(), reply);
       } else result = await (wasSlow ? sendHedged(renew, timeout, intervalMs) : renew(timeout));
       wasSlow = result?.error !== undefined && result.tookMs > timeoutMs / 2;
       if (result && !result.error) {
@@ -106,6 +106,16 @@ async function sendHedged(
   delayMs: number,
 ): Promise<LeaseResult> {
   const first = sendCopy({ timeoutMs, signal });
-  const result = await Promise.race([first, pause(delayMs, signal)]);
+  const result = await waitAtMost(delayMs, first);
   return result ?? Promise.race([first, sendCopy({ timeoutMs: timeoutMs - delayMs, signal })]);
+}
+
+/** Returns undefined if the reply takes longer. Leaves no timer behind. */
+async function waitAtMost(
+  ms: number,
+  reply: Promise<LeaseResult>,
+): Promise<LeaseResult | undefined> {
+  const wait = new AbortController();
+  const result = await Promise.race([reply, pause(ms, wait.signal)]).finally(() => wait.abort());
+  return result ?? undefined;
 }

@@ -122,9 +122,12 @@ describe("the last lease before `maxHoldMs`", () => {
     const startedAtMs = Date.now();
     const elapsedMs = () => Date.now() - startedAtMs;
     const deadlines: number[] = [];
+    const timers: number[] = [];
     const fetch: LockService["fetch"] = async (url, { headers }) => {
-      if (url.endsWith("heartbeat"))
+      if (url.endsWith("heartbeat")) {
         deadlines.push(Number(new Headers(headers).get("Kv-Deadline-Ms")));
+        timers.push(vi.getTimerCount());
+      }
       const holdDeadlineInMs = 2_000 - elapsedMs();
       const expiresInMs = Math.max(0, holdDeadlineInMs - 100);
       await new Promise((resolve) => setTimeout(resolve, 100));
@@ -135,7 +138,7 @@ describe("the last lease before `maxHoldMs`", () => {
     const service = { ...serviceWith({}).service, fetch };
     return await withLock(service, { ...OPTIONS, ttlMs: 2_000 }, async ({ signal }) => {
       await untilAborted(signal);
-      return { reason: signal.reason.message, lostAtMs: elapsedMs(), deadlines };
+      return { reason: signal.reason.message, lostAtMs: elapsedMs(), deadlines, timers };
     });
   }
 
@@ -143,6 +146,12 @@ describe("the last lease before `maxHoldMs`", () => {
     const { reason, lostAtMs, deadlines } = await holdToTheEnd();
     expect([reason, lostAtMs < 2_000]).toEqual([expect.stringContaining("maxHoldMs"), true]);
     expect(Math.min(...deadlines)).toBeGreaterThanOrEqual(1_000);
+  });
+
+  it("leaves no timer behind after a heartbeat", async ({ expect }) => {
+    const { timers } = await holdToTheEnd();
+    expect(timers.length).toBeGreaterThan(2);
+    expect(Math.max(...timers)).toBe(timers[0]);
   });
 
   it("still notices a forced release", async ({ expect }) => {
