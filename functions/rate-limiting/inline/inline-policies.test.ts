@@ -24,13 +24,24 @@ describe("an inline policy", () => {
     ["time_zone", "timeZone"],
     ["onerror", "onError"],
     ["onEror", "onError"],
-    ["brust", "burst"],
     ["resetDai", "resetDay"],
   ] as const)("warns once that %s should be %s", ([field, meant], { expect }) => {
     const warn = spyOnLog("warn");
     for (const _ of [1, 2]) policiesOf({ ...DAY, [field]: 1 });
     expect(warn.mock.calls).toEqual([
       [`The policy "day" ignores its field ${field}. Use ${meant}.`],
+    ]);
+  });
+
+  it("suggests only the fields of its own algorithm", ({ expect }) => {
+    const warn = spyOnLog("warn");
+    for (const algorithm of ["gcra", "token-bucket", "fixed-window", "quota"]) {
+      const policy = algorithm === "quota" ? DAY : { ...MINUTE, timezone: "UTC", reset_day: 1 };
+      policiesOf({ ...policy, algorithm, name: algorithm, brust: 1 });
+    }
+    expect(warn.mock.calls.flat()).toEqual([
+      'The policy "gcra" ignores its field brust. Use burst.',
+      'The policy "token-bucket" ignores its field brust. Use burst.',
     ]);
   });
 

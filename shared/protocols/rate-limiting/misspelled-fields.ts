@@ -7,16 +7,20 @@ import { asRecord } from "../../kernel/as-record.ts";
 import { warnOnce } from "../../kernel/warnings.ts";
 
 /** A required field needs no warning, because the policy is rejected without it. */
-const OPTIONAL_FIELDS = ["burst", "onError", "timeZone", "resetDay", "revision"];
+function optionalFields(algorithm: unknown): string[] {
+  const common = ["onError", "revision"];
+  if (algorithm === "quota") return [...common, "timeZone", "resetDay"];
+  return algorithm === "gcra" || algorithm === "token-bucket" ? [...common, "burst"] : common;
+}
 
-/** Warns of each field that resembles an optional one which the policy does not set. */
+/** Warns of each field that resembles an optional one of its algorithm which the policy does not set. */
 export function warnOfMisspelledFields(policy: { readonly name: string }): void {
   const values = asRecord(policy);
   for (const [field, value] of Object.entries(values)) {
     // A plan may well include a number of `revisions`.
     if (value === undefined || field === "revisions") continue;
     const typed = field.toLowerCase();
-    const meant = OPTIONAL_FIELDS.find(
+    const meant = optionalFields(values["algorithm"]).find(
       (known) => values[known] === undefined && isOneTypoAway(typed, known.toLowerCase()),
     );
     if (meant) warnOnce(`The policy "${policy.name}" ignores its field ${field}. Use ${meant}.`);

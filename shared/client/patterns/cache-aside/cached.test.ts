@@ -1,5 +1,6 @@
 import { beforeEach, describe, expectTypeOf, it, type Mock, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
+import { isolateWide } from "../../../kernel/isolate-wide.ts";
 import type { TypedCall } from "../../call/call-types.ts";
 import { createClient } from "../../index.ts";
 import type { JsonOf } from "../../methods/json-of.ts";
@@ -165,12 +166,18 @@ describe("`forget`", () => {
     const kv = createClient({ url: "http://kv.test", fetch: async () => Response.json({}) });
     const forgetAny = kv.forget as (...ids: unknown[]) => Promise<void>;
     await Promise.all(["a", "b"].map(kv.forget));
+    await Promise.all(Array.from(["a", "b"], kv.forget));
     await forgetAny("a", "a", new Set("a"));
+    await forgetAny("a", "key", new Map([["key", "a"]]));
     await forgetAny("a", { deadlineMs: 1 });
     expect(warn).not.toHaveBeenCalled();
-    await forgetAny("a", "b");
-    await forgetAny("a", ["b"]);
-    expect(warn.mock.calls).toEqual([[expect.stringContaining("several IDs as an array")]]);
+    for (const further of ["b", ["b"]]) {
+      warn.mockClear();
+      isolateWide("warnings@1", () => new Set()).clear();
+      await forgetAny("a", further);
+      await forgetAny("a", further);
+      expect(warn.mock.calls).toEqual([[expect.stringContaining("several IDs as an array")]]);
+    }
   });
 
   it("takes one id or a list", async ({ expect }) => {

@@ -73,13 +73,10 @@ export function cacheAsideApi(service: Service): CacheAsideApi {
   return {
     cached: (id, load, options) => cached(request, id, load, options, scope),
     forget(ids, ...rest: unknown[]) {
-      // `ids.map(kv.forget)` passes an index and the list.
-      const isCallback = typeof rest[0] === "number" && Array.isArray(rest[1]);
-      // `forEach` of a set passes the ID twice, and then the set.
-      if (
-        !isCallback &&
-        rest.flat().some((id) => id !== ids && /^(string|number)$/.test(typeof id))
-      )
+      // As a callback, it also gets an index, or a key and its collection.
+      const isCallback =
+        rest[1] instanceof Map || rest[1] instanceof Set || typeof rest[0] === "number";
+      if (!isCallback && rest.flat().some((id) => typeof id === "string"))
         warnOnce("kv.forget ignores all arguments but the first. Pass several IDs as an array.");
       return forget(request, ids);
     },
