@@ -42,9 +42,10 @@ async function retryAll(app: RunningRecipe): Promise<void> {
   for (const message of (await group.inFlight()).messages) await group.retryNow(message);
 }
 
-/** Ends the rest of Ann's endpoints, and makes their outage this old. */
-async function ageOutage(app: RunningRecipe, ms: number): Promise<void> {
-  const outage = { reason: "is unreachable", since: Date.now() - ms, restsUntil: 0 };
+/** Makes the outage of Ann's endpoints this old, and ends their rest `idleMs` ago. */
+async function ageOutage(app: RunningRecipe, ms: number, { idleMs = HOUR_MS } = {}): Promise<void> {
+  const nowMs = Date.now();
+  const outage = { reason: "is unreachable", since: nowMs - ms, restsUntil: nowMs - idleMs };
   await app.kv
     .store<object[]>("endpoints")
     .update("ann", (all) => (all ?? []).map((one) => ({ ...one, outage })));
@@ -173,6 +174,17 @@ it.for([
     ]);
   },
 );
+
+it("a failure long after an outage's last attempt begins a new outage", async () => {
+  const app = await start();
+  await register(app, "crm");
+  await ageOutage(app, 200 * HOUR_MS, { idleMs: 25 * HOUR_MS });
+  app.respond = () => new Response(null, { status: 502, headers: { "Retry-After": "3600" } });
+  await order(app);
+  const read = () => app.kv.store("endpoints").get("ann");
+  await expect.poll(read).toMatchObject([{ outage: { reason: "responded with 502" } }]);
+  expect(await read()).toMatchObject([{ isGone: false }]);
+});
 
 it("a customer can register only public HTTPS URLs, and at most three", async () => {
   const app = await start();
