@@ -1,6 +1,7 @@
 import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, expect, inject, it } from "vitest";
 import { type Client, createClient, RetryAfterError } from "../../../shared/client/index.ts";
+import { GROUP } from "../../../shared/client/patterns/line-streams/manage-topic.ts";
 import { bundleSource, withLongFirstAttempt } from "../../testing/processes/bundle-source.ts";
 import { moduleWorker, QUIET, startMiniflare } from "../../testing/processes/miniflare.ts";
 import { drain } from "./drain.ts";
@@ -90,6 +91,39 @@ describe("drain with stores that send", () => {
     const body = JSON.stringify([{ topic: "full", payload: 2 }]);
     expect((await fetch(`${url}/send/${key}`, { method: "POST", body })).status).toBe(200);
     await expect(drain(kv, "full", { group: "idle", timeoutMs: 300 })).rejects.toThrow(
+      'The store "shop" has 1 unsent messages',
+    );
+  });
+
+  it("notices a message that came and went in a topic at its maxLength", async () => {
+    const key = `t${crypto.randomUUID().slice(0, 8)}`;
+    const kv = newClient({ key });
+    const topic = kv.topic("full", { maxLength: 1, partitions: 1 });
+    await topic.send(1);
+    for (const group of ["stuck", "idle"]) await topic.group(group, { from: "latest" }).waiting();
+    const sendAndHandle = async () => {
+      await topic.send(2);
+      const path = { topic: "full", group: "idle" };
+      const polled = await kv.request(`POST ${GROUP}/poll`, {
+        path,
+        body: { consumer: "c", max: 1, waitMs: 0 },
+      });
+      const body = JSON.stringify([{ topic: "full", payload: 3 }]);
+      await fetch(`${url}/send/${key}`, { method: "POST", body });
+      const receipts = polled.data?.messages.map(({ receipt }) => receipt) ?? [];
+      await kv.request(`POST ${GROUP}/ack`, { path, body: { receipts } });
+    };
+    let handling: Promise<void> | undefined;
+    const overtaken = newClient({
+      key,
+      async fetch(to: string, init: RequestInit) {
+        const response = await fetch(to, init);
+        if (to.includes("/bloom-sstable/stores")) handling ??= sendAndHandle();
+        await handling;
+        return response;
+      },
+    });
+    await expect(drain(overtaken, "full", { group: "idle", timeoutMs: 300 })).rejects.toThrow(
       'The store "shop" has 1 unsent messages',
     );
   });
