@@ -15,12 +15,30 @@ export class RequestBudget {
   #calls = 0;
   #sends = 0;
   #isSending = false;
+  /** What the object's constructor starts belongs to the event that has woken it. */
+  #isFirstEvent = true;
+  #isSharedEvent = false;
 
   /** @param isSending whether the event may send messages. Otherwise, the cache of R2 may use up the subrequests */
   renew(isSending: boolean): void {
-    this.#calls = 0;
-    this.#sends = 0;
-    this.#isSending = isSending;
+    if (!this.#isFirstEvent && !this.#isSharedEvent) {
+      this.#calls = 0;
+      this.#sends = 0;
+      this.#isSending = false;
+    }
+    this.#isFirstEvent = false;
+    this.#isSending ||= isSending;
+  }
+
+  /** Begins one event for all the calls that `start` makes before it returns. */
+  share<Result>(start: () => Result): Result {
+    this.renew(false);
+    this.#isSharedEvent = true;
+    try {
+      return start();
+    } finally {
+      this.#isSharedEvent = false;
+    }
   }
 
   get #isLow(): boolean {

@@ -11,6 +11,8 @@ const REASONS: Readonly<Record<string, string>> = {
   backlog_full: "The topic is full. Let its consumers catch up, or raise its maxLength.",
   corrupt: "The next message is damaged. Check the store for corruption.",
   delayed_full: "The topic has too many delayed messages. These follow when some are due.",
+  durable_object_unavailable: "The topic's StreamMonitor cannot be reached.",
+  internal: "The store cannot update its outbox, or a send threw an error. See the Worker's log.",
   partition_full: "A partition has reached its size limit. Set or lower the topic's retention.",
   not_configured: "The Worker that owns SstableStore needs Redis and consumers().",
   redis_unavailable: "Redis is down, full or rejects the Worker's token.",

@@ -6,6 +6,8 @@
 import { Hono } from "hono";
 import { LsmStore } from "../../../../durable-objects/bloom-sstable/lsm-store.ts";
 import { SstableStore as Base } from "../../../../durable-objects/bloom-sstable/sstable-store.ts";
+import { Committer } from "../../../../durable-objects/bloom-sstable/write/committer.ts";
+import type { BatchOperation, BatchOptions } from "../../../../shared/client/index.ts";
 import { registeredSender, type TopicSender } from "../../../../shared/config/topic-sender.ts";
 import { bloomSstable } from "../../../bloom-sstable/index.ts";
 import { consumers } from "../../../line-streams/consumers/index.ts";
@@ -13,12 +15,28 @@ import { storeSender } from "../../../line-streams/consumers/store-sender.ts";
 import { lineStreams } from "../../../line-streams/index.ts";
 import { depsFor } from "../../../runtime/deps.ts";
 import { tooling } from "../../../tooling/index.ts";
+import { patternsOf } from "../../patterns-of.ts";
 
 interface Env {
   readonly SSTABLE_STORE: DurableObjectNamespace<SstableStore>;
 }
 
-export const StreamMonitor = consumers({ handled: { group() {} } });
+export const StreamMonitor = consumers({
+  handled: { group() {} },
+  ...Object.fromEntries(
+    Array.from({ length: 8 }, (_, at) => [
+      `handled-${at}`,
+      { retentionMs: 86_400_000, first() {}, second() {} },
+    ]),
+  ),
+});
+
+const patterns = patternsOf(bloomSstable);
+
+type Batch = BatchOptions & { readonly operations: readonly BatchOperation[] };
+
+/** When a store crashes during its next batch. A commit that is not on disk yet may or may not survive. */
+type CrashPoint = "before-commit" | "after-commit" | "on-disk";
 
 /**
  * What happens to the sends to a topic. `lost` is a send that is applied but whose every response is lost. The others
@@ -32,6 +50,9 @@ const world = {
   /** By object name, like `sending`. */
   alarms: new Map<string, number>(),
   sending: new Map<string, Set<object>>(),
+  crashPoints: new Map<string, CrashPoint>(),
+  /** How many group commits have had both applied and rejected batches. */
+  mixedCommits: 0,
   sendFaults: new Map<string, SendFault>(),
   /** How many of the next requests to Redis are rejected, or lose their response. */
   redis: { rejects: 0, loses: 0 },
@@ -40,7 +61,14 @@ const world = {
   log: [] as string[],
 };
 
-const newEvent = (method: string) => ({ method, redis: 0, r2: 0, rowsWritten: 0, alarms: 0 });
+const newEvent = (method: string) => ({
+  method,
+  sends: 0,
+  redis: 0,
+  r2: 0,
+  rowsWritten: 0,
+  alarms: 0,
+});
 const currentEvent = () => world.events.at(-1) ?? newEvent("none");
 
 const machineNow = Date.now;
@@ -69,6 +97,14 @@ LsmStore.prototype.removeOrphans = async function () {
   await removeOrphans.call(this);
 };
 
+const { commit } = Committer.prototype;
+Committer.prototype.commit = function (group) {
+  const results = commit.call(this, group);
+  const kinds = results.map((result) => Reflect.get(result, "kind"));
+  if (kinds.includes("written") && kinds.includes("refused")) world.mixedCommits += 1;
+  return results;
+};
+
 const objectNames = new WeakMap<object, string>();
 
 const faultySender: TopicSender = {
@@ -83,6 +119,7 @@ const faultySender: TopicSender = {
       }
       running?.add(send);
     };
+    currentEvent().sends += 1;
     await hold("hold-before");
     const result = await storeSender.send(host, send);
     await hold("hold-after");
@@ -139,6 +176,17 @@ export class SstableStore extends Base {
     super(ctx, own);
   }
 
+  override async writeBatchSending(...args: Parameters<Base["writeBatchSending"]>) {
+    const name = this.ctx.id.name ?? "";
+    const point = world.crashPoints.get(name);
+    world.crashPoints.delete(name);
+    if (point === "before-commit") this.crash();
+    const written = await super.writeBatchSending(...args);
+    if (point === "on-disk") await this.ctx.storage.sync();
+    if (point !== undefined) this.crash();
+    return written;
+  }
+
   async ring(): Promise<void> {
     await this.alarm();
   }
@@ -158,12 +206,22 @@ export class SstableStore extends Base {
   }
 }
 
-for (const method of ["alarm", "writeBatch", "get", "flush", "stats", "destroy"] as const) {
+/** Whether a method is starting others, as `many` does. They belong to its event. */
+let isNested = false;
+const EVENTS = ["alarm", "writeBatch", "many", "get", "flush", "stats", "destroy"] as const;
+for (const method of EVENTS) {
   Reflect.set(SstableStore.prototype, method, function (this: SstableStore, ...args: unknown[]) {
+    const run = () => Reflect.apply(Base.prototype[method], this, args);
+    if (isNested) return run();
     // An event that has woken the object includes its constructor.
     if (currentEvent().method === "constructor") currentEvent().method = method;
     else world.events.push(newEvent(method));
-    return Reflect.apply(Base.prototype[method], this, args);
+    isNested = true;
+    try {
+      return run();
+    } finally {
+      isNested = false;
+    }
   });
 }
 
@@ -195,6 +253,19 @@ const controls = (env: Env) => ({
     await env.SSTABLE_STORE.getByName(name).ring();
     return true;
   },
+  /** Runs an alarm that was set before this runtime started. */
+  wake: (name: string) => env.SSTABLE_STORE.getByName(name).ring(),
+  /** Starts the batches in one tick, so that they share a request. Returns each one's version or error code. */
+  batchTogether(tenant: string, store: string, batches: readonly Batch[]) {
+    const db = patterns(env, { tenant, deadlineMs: 50_000 }).store(store);
+    return Promise.all(
+      batches.map(({ operations, ...options }) =>
+        db.batch(operations, options).catch(({ code }) => ({ code })),
+      ),
+    );
+  },
+  crashInBatch: (name: string, point: CrashPoint) => void world.crashPoints.set(name, point),
+  mixedCommits: () => world.mixedCommits,
   async crash(name: string) {
     await env.SSTABLE_STORE.getByName(name)
       .crash()

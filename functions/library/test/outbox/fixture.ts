@@ -10,7 +10,21 @@ import {
   QUIET,
   startMiniflare,
 } from "../../../../local/testing/processes/miniflare.ts";
-import { type BatchMessage, createClient } from "../../../../shared/client/index.ts";
+import {
+  type BatchMessage,
+  type BatchOperation,
+  type ClientOptions,
+  createClient,
+} from "../../../../shared/client/index.ts";
+
+export interface Batch {
+  readonly operations: readonly BatchOperation[];
+  readonly send: readonly BatchMessage[];
+  readonly idempotencyKey?: string;
+}
+
+/** A batch's version, or the code of its error. */
+export type BatchOutcome = { readonly version: string } | { readonly code: string };
 
 const KEYS = {
   operator: ["read", "write", "admin", "operator"],
@@ -26,11 +40,14 @@ interface AppOptions {
   readonly hasBucket?: boolean;
   /** Another Worker that owns the stores: this app with another `INSTANCE`, or other code. */
   readonly owner?: { readonly instance?: string; readonly code?: string };
+  /** Keeps the data here for the next app. The handlers then run in another isolate, so their requests are not counted. */
+  readonly folder?: string;
 }
 
 /** What one call or alarm of a store has used. */
 export interface StoreEvent {
   readonly method: string;
+  readonly sends: number;
   readonly redis: number;
   readonly r2: number;
   readonly rowsWritten: number;
@@ -39,7 +56,7 @@ export interface StoreEvent {
 
 export type App = Awaited<ReturnType<typeof startApp>>;
 
-export async function startApp({ redis, hasMonitor = true, hasBucket, owner }: AppOptions) {
+export async function startApp({ redis, hasMonitor = true, hasBucket, owner, folder }: AppOptions) {
   bundle ??= bundleSource(
     'export { app as default, SstableStore, StreamMonitor } from "./app.ts";',
     {
@@ -47,7 +64,7 @@ export async function startApp({ redis, hasMonitor = true, hasBucket, owner }: A
     },
   );
   const code = withLongFirstAttempt(await bundle);
-  const instance = `i${crypto.randomUUID().slice(0, 8)}`;
+  const instance = `i${(folder ?? crypto.randomUUID()).slice(-8)}`;
   const keys = Object.entries(KEYS).map(([id, scopes]) => {
     return { id, sha256: keyHash(id), tenant: "main", scopes };
   });
@@ -79,21 +96,26 @@ export async function startApp({ redis, hasMonitor = true, hasBucket, owner }: A
       bindings: { ...whole.bindings, INSTANCE: owner?.instance ?? instance },
     },
   ];
-  const worker = startMiniflare(owner ? split() : [whole], QUIET);
+  const monitor = { className: "StreamMonitor", useSQLite: true, scriptName: "handlers" };
+  const handlersApart = [
+    { ...whole, durableObjects: { SSTABLE_STORE: stores, STREAM_MONITOR: monitor } },
+    { ...whole, name: "handlers" },
+  ];
+  const worker = folder
+    ? startMiniflare(handlersApart, { ...QUIET, resourcePersistencePath: folder })
+    : startMiniflare(owner ? split() : [whole], QUIET);
   const { origin } = await worker.ready;
 
   const control = async <Result = unknown>(name: string, ...args: unknown[]) => {
     const init = { method: "POST", body: JSON.stringify(args) };
     return (await (await fetch(`${origin}/control/${name}`, init)).json()) as Result;
   };
-  const client = (
-    options: { readonly key?: string; readonly tenant?: string; url?: string } = {},
-  ) => createClient({ url: `${origin}/_kv`, key: "operator", deadlineMs: 60_000, ...options });
+  const client = (options: Partial<ClientOptions> = {}) =>
+    createClient({ url: `${origin}/_kv`, key: "operator", deadlineMs: 60_000, ...options });
   /** Resolves when no send is running, except those that a fault holds. */
   const settle = () => control("settle");
 
-  function openStore(prefix = "store", tenant = "main") {
-    const store = uniqueName(prefix);
+  function openStore(prefix = "store", tenant = "main", store = uniqueName(prefix)) {
     const name = `${instance}/${tenant}/${store}`;
     const kv = client({ tenant });
     const db = kv.store(store);
@@ -123,6 +145,12 @@ export async function startApp({ redis, hasMonitor = true, hasBucket, owner }: A
         (await control<number>("now")),
       loseAlarm: () => control("loseAlarm", name),
       crash: () => control("crash", name),
+      crashInBatch: (point: "before-commit" | "after-commit" | "on-disk") =>
+        control("crashInBatch", name, point),
+      wake: () => control("wake", name),
+      /** Runs the batches in one shared request. */
+      batchTogether: (batches: readonly Batch[]) =>
+        control<BatchOutcome[]>("batchTogether", tenant, store, batches),
       sql: (query: string) => control("sql", name, query),
       async outbox() {
         const { data } = await kv.request("GET /bloom-sstable/stores/{store}/stats", { path });

@@ -8,6 +8,7 @@ import { numbers, startApp, uniqueName } from "./fixture.ts";
 const STEPS = 100;
 const TENANTS = ["main", "acme"];
 const KEYS = ["a", "b"];
+const CRASH_POINTS = ["before-commit", "after-commit", "on-disk"] as const;
 const FULL_LENGTH = 6;
 const POLL = "POST /line-streams/topics/{topic}/groups/{group}/poll";
 const ACK = "POST /line-streams/topics/{topic}/groups/{group}/ack";
@@ -21,6 +22,21 @@ interface Payload {
   /** The tenant, topic, store and key, within which the order is guaranteed. */
   readonly line: string;
   readonly number: number;
+}
+
+type Store = { readonly tenant: string } & ReturnType<typeof app.openStore>;
+
+/** Opens the store with a client that loses its first response, and therefore retries. */
+function losingFirstResponse({ tenant, path }: Store): Store["db"] {
+  let responses = 0;
+  const lossyFetch = async (...args: Parameters<typeof fetch>) => {
+    const response = await fetch(...args);
+    responses += 1;
+    if (responses > 1) return response;
+    await response.text();
+    throw new TypeError("fetch failed");
+  };
+  return app.client({ tenant, fetch: lossyFetch }).store(path.store);
 }
 
 class History {
@@ -61,8 +77,13 @@ class History {
     const store = this.#pick(this.#stores);
     const topic = this.#pick(this.#topics);
     const batch = () => this.#batch(store);
+    const together = () => this.batchTogether(store);
     await this.#pick([
-      ...numbers(6).map(() => batch),
+      ...numbers(4).map(() => batch),
+      together,
+      () => this.#batch(store, losingFirstResponse(store)),
+      () => store.crashInBatch(this.#pick(CRASH_POINTS)).then(batch),
+      () => store.crashInBatch(this.#pick(CRASH_POINTS)).then(together),
       () => this.#pick([batch, ...this.#retries])(),
       () => app.control("failSends", topic, this.#pick(["lost", "hold-before", "hold-after"])),
       () => app.control("failSends", topic, null),
@@ -100,7 +121,21 @@ class History {
       for (const topic of this.#topics) await this.#consume(tenant, topic);
   }
 
-  async #batch({ db, tenant, path }: { tenant: string } & ReturnType<typeof app.openStore>) {
+  /** Batches that share a commit. They compete for two keys, so that some are rejected. */
+  async batchTogether(store = this.#pick(this.#stores)): Promise<void> {
+    const keys = [uniqueName(), uniqueName()];
+    const batches = [0, 0, 1, 1, 0].map((at) => this.#newBatch(store, keys[at]));
+    const outcomes = await store.batchTogether(batches);
+    const applied = batches.flatMap((batch, at) => {
+      const outcome = outcomes[at];
+      if (outcome && "version" in outcome) return [{ batch, version: Number(outcome.version) }];
+      if (outcome?.code !== "precondition_failed") throw new Error(outcome?.code);
+      return [];
+    });
+    for (const { batch } of applied.sort((a, b) => a.version - b.version)) this.#expect(batch);
+  }
+
+  #newBatch({ tenant, path }: Store, rowKey = `key-${this.#pick(numbers(12))}`) {
     const send = numbers(this.#pick([1, 3, 6])).map(() => {
       const [topic, key] = [this.#pick(this.#topics), this.#pick(KEYS)];
       this.#number += 1;
@@ -108,9 +143,17 @@ class History {
       return { topic, key, payload };
     });
     const ttlMs = this.#pick([undefined, 1_000, 600_000]);
-    const put = { key: `key-${this.#pick(numbers(12))}`, value: 1, ttlMs, ifAbsent: true };
-    const run = () =>
-      db.batch([{ put }], { send, idempotencyKey: `batch-${send[0]?.payload.number}` });
+    const operations = [{ put: { key: rowKey, value: 1, ttlMs, ifAbsent: true } }];
+    return { operations, send, idempotencyKey: `batch-${this.#number}` };
+  }
+
+  #expect({ send }: { readonly send: readonly { readonly payload: Payload }[] }): void {
+    for (const { payload } of send) add(this.expected, payload.line, payload);
+  }
+
+  async #batch(store: Store, db = store.db): Promise<void> {
+    const { operations, ...options } = this.#newBatch(store);
+    const run = () => db.batch(operations, options);
     try {
       await run();
     } catch (error) {
@@ -118,7 +161,7 @@ class History {
       throw error;
     }
     this.#retries.push(run);
-    for (const { payload } of send) add(this.expected, payload.line, payload);
+    this.#expect(options);
   }
 
   async #consume(tenant: string, topic: string): Promise<void> {
@@ -157,6 +200,9 @@ describe("a history of sending batches and faults", () => {
     async (run, { expect }) => {
       const history = new History(inject("propertySeed") + run);
       await history.createTopics();
+      const mixedCommits = await app.control<number>("mixedCommits");
+      await history.batchTogether();
+      expect(await app.control("mixedCommits")).toBeGreaterThan(mixedCommits);
       for (const _ of numbers(STEPS)) await history.step();
       await history.finish();
       expect(Object.values(history.expected).flat().length).toBeGreaterThan(20);

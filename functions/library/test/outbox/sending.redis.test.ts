@@ -6,6 +6,7 @@ import { messagesTo, numbers, startApp, uniqueName } from "./fixture.ts";
 const HOUR_MS = 3_600_000;
 const ROW = [{ put: { key: "row", value: 1 } }];
 const STORE = "/bloom-sstable/stores/{store}";
+const GROUP = "/line-streams/topics/{topic}/groups/{group}";
 
 const app = useStarted(
   () => startApp({ redis: inject("redis") }),
@@ -23,11 +24,17 @@ async function createFullTopic(maxLength = 1) {
   const topic = app.client().topic(name, { maxLength, partitions: 1 });
   await topic.group("g", {}).waiting();
   await topic.sendAll(numbers(maxLength).map(() => ({ payload: "old" })));
-  const makeRoom = () =>
-    app.client().request("DELETE /line-streams/topics/{topic}/groups/{group}", {
-      path: { topic: name, group: "g" },
+  const [kv, path] = [app.client(), { topic: name, group: "g" }];
+  const makeRoom = () => kv.request(`DELETE ${GROUP}`, { path });
+  const consume = async () => {
+    const { data } = await kv.request(`POST ${GROUP}/poll`, {
+      path,
+      body: { consumer: "c", max: 1, waitMs: 0 },
     });
-  return { name, makeRoom };
+    const receipts = data?.messages.map(({ receipt }) => receipt) ?? [];
+    await kv.request(`POST ${GROUP}/ack`, { path, body: { receipts } });
+  };
+  return { name, makeRoom, consume };
 }
 
 /** A store that has failed to send these batches of messages. */
@@ -61,7 +68,7 @@ describe("a batch's messages", () => {
       await store.db.batch(ROW, { send: [] });
       return await app.takeEvents();
     };
-    const cost = [{ method: "writeBatch", redis: 0, r2: 0, rowsWritten: 1, alarms: 0 }];
+    const cost = [{ method: "writeBatch", sends: 0, redis: 0, r2: 0, rowsWritten: 1, alarms: 0 }];
     await plainBatch();
     expect(await plainBatch()).toEqual(cost);
     expect(await store.sql("SELECT * FROM outbox")).toContain("no such table");
@@ -80,6 +87,25 @@ describe("a batch's messages", () => {
     await store.ringAll();
     expect(await store.payloads(topic)).toEqual(numbers(5));
   });
+
+  it.for(["an alarm", "a shared request"])(
+    "leave nine topics at a time, even in %s that wakes the store",
+    async (event, { expect }) => {
+      const [store, topics] = [app.openStore(), numbers(13).map(() => uniqueName())];
+      const send = topics.flatMap((topic) => messagesTo(topic, [1]));
+      await store.send(send);
+      await store.ringAll();
+      for (const topic of topics) await app.control("failSends", topic, "hold-before");
+      await store.send(send);
+      await store.crash();
+      for (const topic of topics) await app.control("failSends", topic, null);
+      await app.takeEvents();
+      if (event === "an alarm") await store.ring();
+      else await store.batchTogether(numbers(2).map(() => ({ operations: ROW, send: [] })));
+      await app.settle();
+      expect(await app.takeEvents()).toMatchObject([{ sends: 9 }]);
+    },
+  );
 
   it("are split into groups of 1 MiB", async ({ expect }) => {
     const large = Array(10).fill("x".repeat(65_000));
@@ -162,6 +188,31 @@ describe("a topic that takes no messages", () => {
     expect(await app.takeLog()).not.toContain("beyond_length");
   });
 
+  it("is retried soon once it takes some, however old the backlog is", async ({ expect }) => {
+    const [store, full] = [app.openStore(), await createFullTopic()];
+    await store.send(messagesTo(full.name, [1, 2, 3]));
+    await app.control("pass", HOUR_MS);
+    for (const payload of [1, 2, 3]) {
+      await full.consume();
+      await store.ring();
+      expect(await store.payloads(full.name)).toEqual([payload]);
+    }
+  });
+
+  it("is logged with the alert's name on every retry, beside the others", async ({ expect }) => {
+    const [store, topics] = [app.openStore("store", "acme"), [uniqueName(), uniqueName()]];
+    for (const topic of topics) await app.control("failSends", topic, "lost");
+    await store.send(topics.flatMap((topic) => messagesTo(topic, [1])));
+    expect(await app.takeLog()).not.toContain("outbox_stalled");
+    for (const passMs of [300_000, 60_000, 60_000]) {
+      await app.control("pass", passMs);
+      await store.ring();
+      const log = await app.takeLog();
+      for (const topic of topics)
+        expect(log).toMatch(new RegExp(`${store.path.store} .*"${topic}".*outbox_stalled.*"acme"`));
+    }
+  });
+
   it("is logged, listed and retried every minute, and raises the alert after five", async ({
     expect,
   }) => {
@@ -214,13 +265,30 @@ describe("a topic that takes no messages", () => {
   it("keeps its messages while the Worker lacks consumers()", async ({ expect }) => {
     const { store, topic } = await withPending([1]);
     await app.control("setSender", false);
-    await app.control("pass", 10_000);
+    await app.control("pass", 300_000);
     await store.ring();
     expect(await store.outbox()).toMatchObject([{ error: "not_configured" }]);
-    expect(await app.takeLog()).toContain("will retry (not_configured)");
+    expect(await app.takeLog()).toMatch(/will retry \(not_configured\).*outbox_stalled/);
     await app.control("setSender", true);
     await store.ringAll();
     expect(await store.payloads(topic)).toEqual([1]);
+  });
+});
+
+describe("an outbox that cannot be updated", () => {
+  it("shows in the stats, raises the alert, and sends nothing twice", async ({ expect }) => {
+    const { store, topic } = await withPending([1, 2]);
+    const trigger = "TRIGGER stuck BEFORE DELETE ON outbox BEGIN SELECT RAISE(ABORT, 'stuck'); END";
+    expect(await store.sql(`CREATE ${trigger}`)).toEqual([]);
+    await app.control("takeMetrics");
+    await app.control("pass", 300_000);
+    await store.ring();
+    expect(await store.outbox()).toMatchObject([{ messages: 2, error: "internal" }]);
+    expect(await app.control("takeMetrics")).toContain("outbox_stalled");
+    expect(await app.takeLog()).toMatch(new RegExp(`${store.path.store} .*stuck.*outbox_stalled`));
+    await store.sql("DROP TRIGGER stuck");
+    await store.ringAll();
+    expect(await store.payloads(topic)).toEqual([1, 2]);
   });
 });
 
