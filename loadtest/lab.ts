@@ -1,7 +1,7 @@
 /**
  * @module
  * `npm run lab`: load tests the patterns, checks every response, and recommends a pattern for each use case.
- * `exit-code.ts` lists the exit codes, and `docs/lab.md` describes the method. `docs/architecture.md` has a map of the
+ * `exit-code.ts` lists the exit codes, and `method.md` describes the method. `docs/architecture.md` has a map of the
  * folders.
  *
  * To add a pattern:

@@ -17,6 +17,16 @@ describe("the on-call pages", () => {
     },
   );
 
+  it.for(["on-call.md", "recovery.md"])("%s calls only routes that exist", (path, { expect }) => {
+    const routes = page("../shared/client/api.ts").match(/(?<=")[A-Z]+ \/[^"]*(?=":)/g) ?? [];
+    const shapes = routes.map((route) => new RegExp(`^${route.replace(/\{\w+\}/g, "[^/]+")}$`));
+    const calls = (page(path).match(/(?<=\bkv )[A-Z]+ \/[^\s`]*/g) ?? []).map((call) =>
+      call.replace("PATTERN", "coordinator-ring"),
+    );
+    const unknown = calls.filter((call) => !shapes.some((shape) => shape.test(call)));
+    expect([calls.length > 0, unknown]).toEqual([true, []]);
+  });
+
   it("explain what to do for each persistent cause", ({ expect }) => {
     const text = page("on-call.md");
     expect([...PERMANENT_CAUSES].filter((cause) => !text.includes(`\`${cause}\``))).toEqual([]);

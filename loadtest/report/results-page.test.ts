@@ -17,7 +17,7 @@ const example = computeResults(readRun(join(ROOT, "loadtest/results/example/run.
 describe("the example run", () => {
   it.for([
     ["loadtest/README.md", resultsPageBlocks],
-    ["docs/lab.md", labPageBlocks],
+    ["loadtest/method.md", labPageBlocks],
   ] as const)("provides the tables of %s", async ([page, blocks], { expect }) => {
     const path = join(ROOT, page);
     await expect(replaceBlocks(readFileSync(path, "utf8"), blocks(example))).toMatchFileSnapshot(

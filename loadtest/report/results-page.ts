@@ -1,6 +1,6 @@
 /**
  * @module
- * The tables of the results page, `loadtest/README.md`, and of `docs/lab.md`. They come from the published run. The
+ * The tables of the results page, `loadtest/README.md`, and of `method.md`. They come from the published run. The
  * advice around them is written by hand, and `published-advice.test.ts` checks it against the same run.
  */
 import { dollarsPerMillion } from "../../local/cli/costs/docs-table.ts";

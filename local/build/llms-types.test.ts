@@ -11,3 +11,8 @@ it.for([
   const text = declarationsOf([`interface Api { ${member} }`], /Api/, new Set());
   expect(text).toBe(`interface Api {\n  ${shown}\n}`);
 });
+
+it("describes a member by its docstring, not by a lint directive below it", () => {
+  const source = "interface Api {\n/** The start. */\n// a directive\nsince: Date;\n}";
+  expect(declarationsOf([source], /Api/, new Set())).toContain("// The start.\n  since: Date;");
+});

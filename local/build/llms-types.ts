@@ -69,7 +69,9 @@ function withoutImpliedUndefined(source: string): string {
 /** Returns each top-level type, class and function by name, without bodies. */
 function parseDeclarations(source: string): Map<string, string> {
   const textOf = (node: Node, end = node.end) => source.slice(node.start ?? 0, end ?? 0);
-  const docOf = ({ leadingComments }: Node) => leadingComments?.at(-1)?.value ?? "";
+  // A line comment, such as a lint directive, can stand between a docstring and its member.
+  const docOf = ({ leadingComments }: Node) =>
+    leadingComments?.findLast(({ type }) => type === "CommentBlock")?.value ?? "";
   const signatureOf = (node: Node) => {
     const hasBody = node.type === "FunctionDeclaration" || node.type === "ClassMethod";
     const text = hasBody ? `${textOf(node, node.body.start).trimEnd()};` : textOf(node);

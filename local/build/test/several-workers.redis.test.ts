@@ -29,6 +29,7 @@ import { type InstalledPackage, installPackage } from "./installed-package.ts";
 import { runDev } from "./run-dev.ts";
 
 const GUIDE = readRepositoryFile("docs/guides/several-workers.md");
+const MERGE_STEPS = readRepositoryFile("docs/recovery.md").split("## Merge an app")[1] ?? "";
 const FILES = parseAppFiles(GUIDE, "several-workers");
 const HOUR_MS = 3_300_000;
 
@@ -49,8 +50,8 @@ beforeAll(async () => {
 afterAll(() => installed?.remove());
 
 /** The arguments of the page's first or a later use of a command. */
-function guideArguments(command: string, index = 0): string[] {
-  const uses = [...GUIDE.matchAll(new RegExp(`npx edge-kv-patterns ${command} (.*)`, "g"))];
+function guideArguments(command: string, index = 0, page = GUIDE): string[] {
+  const uses = [...page.matchAll(new RegExp(`npx edge-kv-patterns ${command} (.*)`, "g"))];
   return uses[index]?.[1]?.split(" ") ?? expect.unreachable(`The page lacks ${command}.`);
 }
 
@@ -209,13 +210,13 @@ it("keep their stores when a split app is merged", async () => {
   const before = await dev("jobs", cwd);
   expect(before.output().match(/their own SstableStore/g)).toHaveLength(1);
   for (const key of ["both", "jobs"]) await before.kv.store("stats").set(key, "of jobs");
-  await run("backup/export.ts", withoutTarget(guideArguments("export", 1)), cwd);
+  await run("backup/export.ts", withoutTarget(guideArguments("export", 1, MERGE_STEPS)), cwd);
   await before.stop("SIGINT");
 
   writeFileSync(configPath, JSON.stringify(merged));
   const stats = (await dev("jobs", cwd)).kv.store("stats");
   expect(await stats.get("jobs")).toBeNull();
   await stats.set("both", "of site");
-  await run("backup/import.ts", withoutTarget(guideArguments("import")), cwd);
+  await run("backup/import.ts", withoutTarget(guideArguments("import", 0, MERGE_STEPS)), cwd);
   expect([await stats.get("both"), await stats.get("jobs")]).toEqual(["of site", "of jobs"]);
 });
