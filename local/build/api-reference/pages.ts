@@ -69,12 +69,32 @@ const LOW_LEVEL_TYPES = new Set(
     .flatMap((names) => names.match(/\w+/g) ?? []),
 );
 
+/** Low-level types of the middleware, which apps do not use. The page of the sessions lists their names. */
+export const NAMED_ONLY: readonly string[] = [
+  "CartLine",
+  "Change",
+  "CookieContext",
+  "CreateSessionOptions",
+  "CreateSessionResult",
+  "EndSessionResult",
+  "Fields",
+  "HashField",
+  "NewSession",
+  "NoSession",
+  "ParsedSignInOptions",
+  "RotateResult",
+  "RotationReason",
+  "Session",
+  "SessionCookie",
+  "UnknownSecret",
+];
+
 /** An interface such as `ClearApi`, whose members users call on `kv` or on a store. */
 const isMixin = (name: string) => /^[A-Z]\w*Api$/.test(name);
 
-/** Besides the mixins, only deprecated aliases and the options of the deprecated `withLock` have no entry. */
+/** Besides the mixins and `NAMED_ONLY`, only deprecated aliases and the options of the deprecated `withLock` have no entry. */
 export const isOmitted = (name: string): boolean =>
-  isMixin(name) || /Wish$|^(?:With|Client)LockOptions$/.test(name);
+  isMixin(name) || NAMED_ONLY.includes(name) || /Wish$|^(?:With|Client)LockOptions$/.test(name);
 
 const sourceOf = ({ sources }: DeclarationReflection) => sources?.[0]?.fileName ?? "";
 const isValue = (entry: DeclarationReflection) => !entry.kindOf([Kind.Interface, Kind.TypeAlias]);
@@ -86,6 +106,7 @@ export function arrangePages(project: ProjectReflection, entryPoints: readonly E
     return ownExports(module?.children ?? [], specifier);
   });
   linkCallOptions(declarations);
+  linkCachedOptions(declarations);
   const mixedIn = declarations.flatMap(({ name, children = [] }) =>
     isMixin(name) ? children : [],
   );
@@ -146,6 +167,14 @@ function linkCallOptions(entries: readonly DeclarationReflection[]): void {
       children.filter((field) => !isCommon(field)),
     );
     addNote(entry, `Also takes [${names.join(" and ")}](setup.md#calloptions).`);
+  }
+}
+
+/** `CachedOptionsFor` differs from `CachedOptions` only in `ttlMs`. */
+function linkCachedOptions(entries: readonly DeclarationReflection[]): void {
+  for (const entry of entries.filter(({ name }) => name === "CachedOptionsFor")) {
+    setChildren(entry, entry.children?.filter(({ name }) => name === "ttlMs") ?? []);
+    addNote(entry, "Also takes the other [`CachedOptions`](#cachedoptions).");
   }
 }
 
