@@ -22,6 +22,7 @@ export const RULE = { algorithm: "gcra", limit: 10, windowMs: DAY_MS } as const;
 export const STALE_FOR_A_DAY = { ttlMs: 1, staleWhileRevalidateMs: DAY_MS };
 export const GROUP = { topic: "orders", group: "mails" };
 export const PAUSED_GROUP = { topic: "refunds", group: "payouts" };
+export const OUTBOX = { store: "invoices", topic: "receipts", group: "mails" };
 export const RESOURCE = { space: "billing", resource: "ledger" };
 
 export const clientOf = ({ url, key }: StackFile): Client =>
@@ -55,6 +56,7 @@ export async function storeSample(stack: StackFile): Promise<Sample> {
 
   await storeMessages(kv);
   await storePausedGroup(kv);
+  await storeUnsentMessage(kv);
   return { versions, fence, cookie: await storeSession(stack) };
 }
 
@@ -117,6 +119,15 @@ async function storePausedGroup(kv: Client): Promise<void> {
   await group.pause();
   await group.resume();
   await group.pause();
+}
+
+/** Leaves a batch's message in its store, because the topic is full. */
+async function storeUnsentMessage(kv: Client): Promise<void> {
+  const topic = kv.topic(OUTBOX.topic, { partitions: 1, maxLength: 1 });
+  await topic.group(OUTBOX.group, { from: "earliest" }).deadLetters();
+  await topic.send("first");
+  const send = [{ topic: OUTBOX.topic, payload: "unsent" }];
+  await kv.store(OUTBOX.store).batch([{ put: { key: "invoice", value: 1 } }], { send });
 }
 
 /** Signs a user in, fills her cart, and returns her cookie. */

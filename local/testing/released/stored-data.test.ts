@@ -10,6 +10,7 @@ import {
   clientOf,
   GROUP,
   keyValuePatterns,
+  OUTBOX,
   PAUSED_GROUP,
   PROFILE,
   RESOURCE,
@@ -153,6 +154,25 @@ describe.for(recordedVersions())("the data of %s", (version) => {
       expect((await topic.stats()).groups).toMatchObject([{ pausedAt: expect.any(Number) }]);
       await topic.group(PAUSED_GROUP.group).resume();
       expect(await poll(PAUSED_GROUP)).toMatchObject([{ payload: "held", deliveries: 1 }]);
+    });
+  }
+
+  if (!["0.9.0", "0.10.0", "0.11.0", "0.12.0", "0.13.0"].includes(version)) {
+    it("bloom-sstable sends its pending message once the topic has room", async ({ expect }) => {
+      const path = { store: OUTBOX.store };
+      const { data } = await kv.request("GET /bloom-sstable/stores/{store}/stats", { path });
+      expect(data?.outbox).toMatchObject([{ topic: OUTBOX.topic, messages: 1 }]);
+      const handled: unknown[] = [];
+      const stop = new AbortController();
+      const group = kv.topic(OUTBOX.topic).group(OUTBOX.group);
+      const consuming = group.consume(({ payload }) => handled.push(payload), { signal: stop.signal });
+      try {
+        // The store's backoff can be a minute.
+        await expect.poll(() => handled, { timeout: 120_000 }).toEqual(["first", "unsent"]);
+      } finally {
+        stop.abort();
+        await consuming;
+      }
     });
   }
 
