@@ -16,6 +16,7 @@ type Problem = Pick<KvError, "code" | "detail" | "status" | "retryable"> & { out
 type InlinePolicies = readonly LimiterPolicy[];
 type RotationReason = "login" | "periodic";
 type NewSession = object;
+type SessionData = Record<string, unknown>;
 type AnyEnv = any;
 /** Each pattern's path exports one, in camel case: \`lineStreams\` from \`edge-kv-patterns/line-streams\`. */
 interface Pattern<Id extends string> { id: Id }
@@ -31,6 +32,15 @@ const SIMPLIFICATIONS: readonly (readonly [real: RegExp, simple: string])[] = [
   [/ \| \(ComputedDefinition[^)]*\)/, ""],
   [/typeof StreamMonitor/, "unknown"],
   [/ extends BrandedError/, " extends Error"],
+  // The signatures of an app that does not use `Register`.
+  [/<Name extends string = string>|, Name extends string = string/, ""],
+  [/BatchOptions<Name>/, "BatchOptions"],
+  [/RegisteredName<"\w+", Name>|(?<=topic: )Name\b/, "string"],
+  [/RegisteredType<"topics", Name, Payload>/, "Payload"],
+  [/<JsonOf<RegisteredType<"leaderboards", Name>>>/, ""],
+  [/JsonOf<RegisteredType<.*\| undefined|RegisteredType<"session", Name>/, "unknown"],
+  [/RegisteredMessage<Name>/, "BatchMessage"],
+  [/Register extends .* : (?=Readonly)/, ""],
 ];
 
 /** Options for custom stores, private members, and the methods of a session that an app rarely calls. */
