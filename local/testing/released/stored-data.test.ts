@@ -165,7 +165,9 @@ describe.for(recordedVersions())("the data of %s", (version) => {
       const handled: unknown[] = [];
       const stop = new AbortController();
       const group = kv.topic(OUTBOX.topic).group(OUTBOX.group);
-      const consuming = group.consume(({ payload }) => handled.push(payload), { signal: stop.signal });
+      const consuming = group.consume(({ payload }) => handled.push(payload), {
+        signal: stop.signal,
+      });
       try {
         // The store's backoff can be a minute.
         await expect.poll(() => handled, { timeout: 120_000 }).toEqual(["first", "unsent"]);
