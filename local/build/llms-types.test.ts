@@ -13,6 +13,6 @@ it.for([
 });
 
 it("describes a member by its docstring, not by a lint directive below it", () => {
-  const source = "interface Api {\n/** The start. */\n// a directive\nsince: Date;\n}";
-  expect(declarationsOf([source], /Api/, new Set())).toContain("// The start.\n  since: Date;");
+  const source = "interface Api {\n/** Default: now. */\n// a directive\nsince: Date;\n}";
+  expect(declarationsOf([source], /Api/, new Set())).toContain("// Default: now.\n  since: Date;");
 });

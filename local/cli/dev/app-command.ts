@@ -4,7 +4,7 @@ import { basename, dirname, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { packageManager } from "../../command-support/user-tools.ts";
 import { getOption, ownDevCommand } from "../project/invocation.ts";
-import { findProject, usesCf } from "../project/project.ts";
+import { findDevProject, usesCf } from "../project/project.ts";
 
 export interface AppCommand {
   readonly program: string;
@@ -20,7 +20,7 @@ export interface AppCommand {
 export function commandWords(userArgs: readonly string[]): readonly string[] {
   if (userArgs[0]?.startsWith("-") === false) return userArgs;
   const project =
-    getOption(userArgs, "--config", "-c", "--cwd") === undefined ? findProject() : null;
+    getOption(userArgs, "--config", "-c", "--cwd") === undefined ? findDevProject() : null;
   if (project !== null && usesCf(project) && userArgs.length > 0) return ["cf", "dev", ...userArgs];
   const projectCommand = project !== null && userArgs.length === 0 ? ownDevCommand(project) : null;
   return projectCommand ?? ["wrangler", "dev", ...userArgs];

@@ -1,6 +1,13 @@
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { describe, it } from "vitest";
-import { projectSources, readProject, setting, variable } from "./project.ts";
+import {
+  deployedConfig,
+  findDevProject,
+  projectSources,
+  readProject,
+  setting,
+  variable,
+} from "./project.ts";
 import { projectFolder } from "./test/project-folder.ts";
 
 const TOML = `
@@ -57,4 +64,39 @@ it("finds the code of a configuration that has its own folder", ({ expect }) => 
   const config = { "deploy/wrangler.toml": 'main = "../src/a.ts"' };
   const { dir } = projectFolder({ ...config, "package.json": "{}", "src/a.ts": "code" });
   expect(projectSources(readProject(join(dir, "deploy/wrangler.toml")))).toEqual(["code"]);
+});
+
+describe("a project with both configurations", () => {
+  const [CF, WRANGLER] = ["cloudflare.config.ts", "wrangler.toml"];
+  const folderWith = (scripts: object, more = {}) =>
+    projectFolder({
+      [CF]: "",
+      [WRANGLER]: "",
+      "package.json": JSON.stringify({ scripts }),
+      ...more,
+    }).dir;
+
+  it.for([
+    [{ deploy: "npm run ship", try: "cf deploy", ship: "wrangler deploy" }, WRANGLER],
+    [{ deploy: "tsc && pnpm ship", old: "wrangler deploy", ship: "cf deploy" }, CF],
+    [{ dev: "wrangler dev", deploy: "node ship.mjs", try: "cf deploy --dry-run" }, WRANGLER],
+    [{ dev: "cf dev", bundle: "wrangler deploy --dry-run" }, CF],
+  ] as const)("with the scripts %j deploys %s", ([scripts, config], { expect }) => {
+    expect(basename(deployedConfig(join(folderWith(scripts), WRANGLER)))).toBe(config);
+  });
+
+  it.for([
+    [[], CF],
+    [[".wrangler/state/v3/do/a"], WRANGLER],
+    [[".wrangler/state/v3/do/a", ".cloudflare/state/a"], CF],
+  ] as const)("with the local data %j is developed with %s", ([data, config], { expect }) => {
+    const dir = folderWith(
+      { deploy: "cf deploy" },
+      {
+        "node_modules/wrangler/package.json": '{ "version": "4.173.1" }',
+        ...Object.fromEntries(data.map((path) => [path, ""])),
+      },
+    );
+    expect(findDevProject(dir)?.file?.path).toBe(join(dir, config));
+  });
 });

@@ -35,6 +35,19 @@ export function findProject(environment = process.env["CLOUDFLARE_ENV"]): Projec
   return path === null ? null : readProject(deployedConfig(path), environment || undefined);
 }
 
+/** Like `findProject`, but a project that `cf` deploys stays on Wrangler while only that has local Durable Objects. */
+export function findDevProject(from?: string): Project | null {
+  const path = findConfig(from);
+  if (path === null) return null;
+  const has = (folder: string) => existsSync(join(dirname(path), folder));
+  const staysOnWrangler =
+    has(".wrangler/state/v3/do") &&
+    !has(".cloudflare/state") &&
+    installedVersion(dirname(path), "wrangler") !== undefined;
+  const environment = process.env["CLOUDFLARE_ENV"] || undefined;
+  return readProject(staysOnWrangler ? path : deployedConfig(path), environment);
+}
+
 /** Returns the `cloudflare.config.ts` in the project's folder, unless there is none or the framework ignores it. */
 export function findCfConfig(project: Project): string | null {
   const path = join(project.dir, CF_CONFIG);
@@ -62,11 +75,24 @@ export function deployedConfig(path: string): string {
   const project = unconfiguredProject(dirname(path));
   const cfPath = findCfConfig(project);
   if (cfPath === null) return path;
-  const { deploy = "", ...others } = project.manifest?.scripts ?? {};
-  const scripts = [deploy, ...Object.values(others)].join("\n");
-  const tool = TOOL_COMMANDS.map((command) => command.exec(scripts)?.[1]).find(Boolean);
+  const commands = scriptCommands(project.manifest?.scripts ?? {}).join("\n");
+  const tool = TOOL_COMMANDS.map((command) => command.exec(commands)?.[1]).find(Boolean);
   const isCf = tool ? tool === "cf" : getDependency(project.manifest, "cf") !== undefined;
   return isCf ? cfPath : path;
+}
+
+/** Lists the scripts' commands, except dry runs. Those of `deploy`, and of the scripts that it runs, come first. */
+function scriptCommands(scripts: Readonly<Record<string, string | undefined>>): string[] {
+  const names = new Set(["deploy"]);
+  for (const name of names) {
+    const words = scripts[name]?.split(/[\s;&|]+/) ?? [];
+    for (const [at, word] of words.entries()) {
+      if (["run", "pnpm", "yarn"].includes(words[at - 1] ?? "")) names.add(word);
+    }
+  }
+  return [...new Set([...names, ...Object.keys(scripts)])]
+    .flatMap((name) => scripts[name]?.split(/[;&|]/) ?? [])
+    .filter((command) => !command.includes("--dry-run"));
 }
 
 /** @throws Error with a message for the user, if the configuration or `package.json` is malformed */
