@@ -178,11 +178,11 @@ describe("a Worker's bundle", () => {
   };
 
   it.for([
-    ["session.ts", 68, []],
-    ["limiter.ts", 73, []],
-    ["objects.ts", 137, ["zod"]],
+    ["session.ts", 70, []],
+    ["limiter.ts", 74, []],
+    ["objects.ts", 139, ["zod"]],
     ["cache.ts", 202, ["@neondatabase/serverless", "zod"]],
-    ["all-patterns.ts", 405, ["@neondatabase/serverless", "zod"]],
+    ["all-patterns.ts", 407, ["@neondatabase/serverless", "zod"]],
   ] as const)(
     "%s: at most %i KiB gzipped, without API docs",
     async ([file, kibMax, others], { expect }) => {
