@@ -43,9 +43,10 @@ export async function guardRequest(
   req.raw = await copyWithHeader(req.raw, toHeaderValue(own));
   const serveCopy = () => withGuardedTenant(req.raw.headers, guard, serve);
   try {
-    // The app may still hold the original. If that has a guard, it keeps it, because other apps may be serving it too.
-    if (inherited === undefined) await withGuardedTenant(original, guard, serveCopy);
-    else await serveCopy();
+    // The app may still hold the original. If that has a guard, other apps may be serving it too, so this one joins that
+    // guard instead of replacing it.
+    const app = inherited === undefined ? req : {};
+    await withGuardedTenant(original, { app, tenant: own }, serveCopy);
   } finally {
     // The header stays, for work that outlasts the route, such as a streamed response. Earlier middleware gets the same
     // request back, so if that belongs to another tenant, neither of the two is admitted.

@@ -1,5 +1,5 @@
 import type { Miniflare } from "miniflare";
-import { afterAll, beforeAll, describe, expect, inject, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished, vi } from "vitest";
 import { type Client, createClient, RetryAfterError } from "../../../shared/client/index.ts";
 import { GROUP } from "../../../shared/client/patterns/line-streams/manage-topic.ts";
 import { bundleSource, withLongFirstAttempt } from "../../testing/processes/bundle-source.ts";
@@ -79,6 +79,15 @@ describe("drain with stores that send", () => {
     const { messages } = await kv.topic("countdown").retained();
     expect(messages.map(({ payload }) => payload)).toEqual([3, 2, 1, 0]);
     await expect(drain(kv, "typo")).rejects.toMatchObject({ code: "no_such_topic" });
+  });
+
+  it("is not affected by a test's own date", async () => {
+    const kv = newClient({ key: `t${crypto.randomUUID().slice(0, 8)}` });
+    await kv.topic("old").send(1);
+    await kv.topic("old").group("idle", { from: "latest" }).waiting();
+    const now = vi.spyOn(Date, "now").mockReturnValue(Date.UTC(2020, 0));
+    onTestFinished(() => now.mockRestore());
+    expect(await drain(kv, "old", { timeoutMs: 60_000 })).toEqual([]);
   });
 
   it("names the store that cannot send", async () => {

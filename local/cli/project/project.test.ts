@@ -1,5 +1,6 @@
 import { basename, join } from "node:path";
 import { describe, it } from "vitest";
+import { spyOnLog } from "../../testing/spy-on-log.ts";
 import {
   deployedConfig,
   findDevProject,
@@ -80,7 +81,7 @@ describe("a project with both configurations", () => {
     [{ deploy: "npm run ship", try: "cf deploy", ship: "wrangler deploy" }, WRANGLER],
     [{ deploy: "tsc && pnpm ship", old: "wrangler deploy", ship: "cf deploy" }, CF],
     [{ dev: "wrangler dev", deploy: "node ship.mjs", try: "cf deploy --dry-run" }, WRANGLER],
-    [{ dev: "cf dev", bundle: "wrangler deploy --dry-run" }, CF],
+    [{ "//": ["a comment"], dev: "cf dev", bundle: "wrangler deploy --dry-run" }, CF],
   ] as const)("with the scripts %j deploys %s", ([scripts, config], { expect }) => {
     expect(basename(deployedConfig(join(folderWith(scripts), WRANGLER)))).toBe(config);
   });
@@ -97,6 +98,8 @@ describe("a project with both configurations", () => {
         ...Object.fromEntries(data.map((path) => [path, ""])),
       },
     );
+    const warn = spyOnLog("warn");
     expect(findDevProject(dir)?.file?.path).toBe(join(dir, config));
+    expect(warn).toHaveBeenCalledTimes(config === WRANGLER ? 1 : 0);
   });
 });

@@ -1,6 +1,7 @@
 /** @module The user's own Worker project as Wrangler sees it. Every command reads the project through this module. */
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { getDependency, type Manifest, readManifest } from "../../command-support/manifest.ts";
 import { searchCfConfig } from "./cf-config.ts";
 import { asList, asText, isTable, parseConfig, type TextFile, valueAt } from "./config-file.ts";
@@ -44,8 +45,12 @@ export function findDevProject(from?: string): Project | null {
     has(".wrangler/state/v3/do") &&
     !has(".cloudflare/state") &&
     installedVersion(dirname(path), "wrangler") !== undefined;
-  const environment = process.env["CLOUDFLARE_ENV"] || undefined;
-  return readProject(staysOnWrangler ? path : deployedConfig(path), environment);
+  const deployed = deployedConfig(path);
+  if (staysOnWrangler && deployed !== path)
+    warnOnce(
+      `dev uses ${basename(path)}, because your local Durable Objects are in .wrangler/state. To use ${CF_CONFIG}, with empty ones, run dev -- cf dev.`,
+    );
+  return readProject(staysOnWrangler ? path : deployed, process.env["CLOUDFLARE_ENV"] || undefined);
 }
 
 /** Returns the `cloudflare.config.ts` in the project's folder, unless there is none or the framework ignores it. */
@@ -82,16 +87,17 @@ export function deployedConfig(path: string): string {
 }
 
 /** Lists the scripts' commands, except dry runs. Those of `deploy`, and of the scripts that it runs, come first. */
-function scriptCommands(scripts: Readonly<Record<string, string | undefined>>): string[] {
+function scriptCommands(scripts: Readonly<Record<string, unknown>>): string[] {
+  const textOf = (name: string) => asText(scripts[name]) ?? "";
   const names = new Set(["deploy"]);
   for (const name of names) {
-    const words = scripts[name]?.split(/[\s;&|]+/) ?? [];
+    const words = textOf(name).split(/[\s;&|]+/);
     for (const [at, word] of words.entries()) {
       if (["run", "pnpm", "yarn"].includes(words[at - 1] ?? "")) names.add(word);
     }
   }
   return [...new Set([...names, ...Object.keys(scripts)])]
-    .flatMap((name) => scripts[name]?.split(/[;&|]/) ?? [])
+    .flatMap((name) => textOf(name).split(/[;&|]/))
     .filter((command) => !command.includes("--dry-run"));
 }
 

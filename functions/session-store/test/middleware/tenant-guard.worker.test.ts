@@ -250,6 +250,16 @@ describe("the tenant's guard", () => {
     expect(await admitted(inSouth(afterwards), request(north))).toBe("nobody");
   });
 
+  it.for(["session", "withSession"] as const)(
+    "of an inner app holds for the original request behind %s",
+    async (guard) => {
+      const original = request(south);
+      const holding = new Hono().all("*", (c) => APPS.withSession().fetch(original, c.env));
+      const app = GUARDS[guard](of("south"), GUARDS.session(of("north"), holding));
+      expect(await admitted(app, original)).toBe("nobody");
+    },
+  );
+
   it("admits neither tenant in work that outlasts an inner guard", async () => {
     const contexts: Context[] = [];
     const saving = new Hono().all("*", (c) => c.json(contexts.push(c)));
