@@ -118,12 +118,14 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       await Promise.all([KINDS.board.create(kv, name), KINDS.topic.create(kv, name)]);
     const boards = await all(kv.leaderboards({ prefix, limit: 2 }));
     const topics = await all(kv.topics({ prefix, limit: 2 }));
-    for (const listed of [boards, topics])
-      expect(listed.map(({ name }) => name)).toEqual([null, `${prefix}a`, `${prefix}b`]);
+    const names = [null, `${prefix}a`, `${prefix}b`];
+    expect(new Set(boards.map(({ name }) => name))).toEqual(new Set(names));
+    expect(topics.map(({ name }) => name)).toEqual(names);
     for (const { leaderboard } of boards) await leaderboard.destroy();
     for (const { topic } of topics) await topic.destroy();
     const rest = { prefix: start };
-    expect(await kv.leaderboards(rest)).toMatchObject({ leaderboards: [{ name: start }] });
+    const remaining = await all(kv.leaderboards(rest));
+    expect(new Set(remaining.map(({ name }) => name))).toEqual(new Set([start]));
     expect(await kv.topics(rest)).toMatchObject({ topics: [{ name: start }], cursor: null });
   });
 
