@@ -42,7 +42,7 @@ let worker: Miniflare;
 beforeAll(async () => {
   installed = await installPackage(join(import.meta.dirname, "manual"));
   const { folder } = installed;
-  for (const name of ["better-auth", "standardwebhooks", "unstorage"]) {
+  for (const name of ["better-auth", "croner", "standardwebhooks", "unstorage"]) {
     await symlink(join(ROOT, "node_modules", name), join(folder, "node_modules", name));
   }
   for (const { name, dir, examples } of PAGES) {
