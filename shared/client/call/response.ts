@@ -3,7 +3,7 @@
  * Turns a response, or the lack of one, into data or a problem.
  */
 import { asRecord } from "../../kernel/as-record.ts";
-import { parseRetryAfter } from "../../kernel/retry-after.ts";
+import { parseRetryAfter, responseTimeMs } from "../../kernel/retry-after.ts";
 import { isSameZoneError, SAME_ZONE_ADVICE } from "../../kernel/same-zone-fetch.ts";
 import { wallClock } from "../platform/platform.ts";
 import type { ClientCode, Problem } from "../problem.ts";
@@ -94,7 +94,8 @@ function foreignResponse(
     code: "not_the_service",
     status,
     retryable: status >= 500 || status === 429,
-    retryAfterMs: parseRetryAfter(headers.get("Retry-After"), wallClock()) || 0,
+    retryAfterMs:
+      parseRetryAfter(headers.get("Retry-After"), responseTimeMs(headers, wallClock())) || 0,
     detail: redirectTarget
       ? `redirects to ${redirectTarget}. Use that address, or sign in there.`
       : `responded with status ${status} and ${headers.get("Content-Type") ?? "no readable content"}, which is not a response of this service: "${excerpt}". ${ADVICE}`,
