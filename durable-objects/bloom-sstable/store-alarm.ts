@@ -7,7 +7,7 @@
  * sets the next.
  */
 import type { Clock } from "../../shared/kernel/time.ts";
-import { isAlarmLost } from "../set-alarm.ts";
+import { isAlarmLost, setAlarm } from "../set-alarm.ts";
 
 export class StoreAlarm {
   readonly #storage: Pick<DurableObjectStorage, "setAlarm">;
@@ -40,6 +40,6 @@ export class StoreAlarm {
 
   #set(atMs: number): Promise<void> {
     this.#setForMs = atMs;
-    return this.#storage.setAlarm(atMs);
+    return setAlarm(this.#storage, atMs);
   }
 }

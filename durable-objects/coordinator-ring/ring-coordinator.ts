@@ -46,7 +46,7 @@ import { redisMaintenance } from "../../shared/protocols/coordinator-ring/redis/
 import { nodeRemovedError } from "../../shared/protocols/coordinator-ring/redis/redis-nodes.ts";
 import { registerExportedClass } from "../binding-fallback.ts";
 import { objectStores } from "../redis-stores.ts";
-import { wakeBy } from "../set-alarm.ts";
+import { setAlarm, wakeBy } from "../set-alarm.ts";
 import { Coordinator } from "./coordinator.ts";
 import type { Operation, Rejection, StartResult } from "./membership-changes.ts";
 import type { RecoveryResult } from "./recovery.ts";
@@ -185,7 +185,7 @@ export class RingCoordinator<Env extends WorkerEnv = WorkerEnv> extends DurableO
 
   async discard(): Promise<string> {
     // If the object crashes while it waits for the nodes, the alarm resumes the work.
-    const alarm = this.ctx.storage.setAlarm(clock());
+    const alarm = setAlarm(this.ctx.storage, clock());
     const [operation] = await Promise.all([this.#coordinator.discard(), alarm]);
     return operation;
   }

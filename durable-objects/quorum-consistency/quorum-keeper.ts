@@ -19,7 +19,7 @@ import { NoAgreement } from "../../shared/protocols/quorum-consistency/round-fai
 import { VoterHealth } from "../../shared/protocols/quorum-consistency/voter-health.ts";
 import { registerExportedClass } from "../binding-fallback.ts";
 import { objectStores } from "../redis-stores.ts";
-import { wakeBy } from "../set-alarm.ts";
+import { setAlarm, wakeBy } from "../set-alarm.ts";
 import { MaintenanceRows, type Operation } from "./maintenance-rows.ts";
 import { type NodeEvent, NodeMaintenance, type RoundResult } from "./node-maintenance.ts";
 
@@ -124,7 +124,7 @@ export class QuorumKeeper<Env extends WorkerEnv = WorkerEnv> extends DurableObje
     let atMs = Number.POSITIVE_INFINITY;
     this.#requestedAtMs = atMs;
     try {
-      await storage.setAlarm(clock() + WATCHDOG_MS);
+      await setAlarm(storage, clock() + WATCHDOG_MS);
       const addresses = this.#addresses;
       if (this.#rows.metadata.addresses !== addresses)
         this.#rows.update({ addresses, blockedSinceMs: null });
@@ -134,7 +134,7 @@ export class QuorumKeeper<Env extends WorkerEnv = WorkerEnv> extends DurableObje
     } finally {
       this.#requestedAtMs = null;
     }
-    await (atMs === Number.POSITIVE_INFINITY ? storage.deleteAlarm() : storage.setAlarm(atMs));
+    await (atMs === Number.POSITIVE_INFINITY ? storage.deleteAlarm() : setAlarm(storage, atMs));
   }
 
   async #round(): Promise<RoundResult> {

@@ -28,7 +28,7 @@ import type {
   VerifiedReply,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { registerExportedClass } from "../binding-fallback.ts";
-import { wakeBy } from "../set-alarm.ts";
+import { setAlarm, wakeBy } from "../set-alarm.ts";
 import { type RunStep, runIfExpected } from "./expected-policy.ts";
 import { STEPS } from "./operations.ts";
 import { createRows, Rows, sweep } from "./rows.ts";
@@ -98,7 +98,7 @@ export class LimitCounter<Env extends WorkerEnv = WorkerEnv> extends DurableObje
   override async alarm(): Promise<void> {
     this.#writes = 0;
     const atMs = sweep(this.ctx.storage.sql, Date.now());
-    if (atMs !== null) await this.ctx.storage.setAlarm(atMs);
+    if (atMs !== null) await setAlarm(this.ctx.storage, atMs);
   }
 
   async #scheduleSweep(nowMs: number): Promise<void> {

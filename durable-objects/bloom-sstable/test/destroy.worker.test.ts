@@ -175,7 +175,7 @@ it("sets the alarm of an unfinished destroy again once it is over a minute late"
     expect(await store.storage.getAlarm()).toBe(setForMs);
     store.nowMs += 1;
     await store.keys();
-    expect(await store.storage.getAlarm()).toBe(store.nowMs);
+    expect(await store.storage.getAlarm()).toBe(store.nowMs + 1);
     await store.runAlarm();
     await store.runAlarm();
     await store.expectFinished();
