@@ -18,7 +18,10 @@ export function parseRetryAfter(header: string | null, nowMs: number): number {
 }
 
 /** The time of a response by its sender's clock, which may differ from ours. Without a valid `Date` header, `nowMs`. */
-export function responseTimeMs(headers: Pick<Headers, "get">, nowMs: number): number {
+export function responseTimeMs(
+  headers: { get(name: string): string | null },
+  nowMs: number,
+): number {
   return parseDate(headers.get("Date") ?? "") || nowMs;
 }
 
