@@ -1,12 +1,13 @@
 /**
  * @module
  * A Worker whose stores a test can crash, damage and watch. Its clock can be put forward, and a store's alarm fires only
- * when the test rings it, unless the store's name starts with `timed`.
+ * when the test rings it, unless the store's name starts with `timed`. Ringing follows the rules of `ExactAlarms`.
  */
 import { Hono } from "hono";
 import { LsmStore } from "../../../../durable-objects/bloom-sstable/lsm-store.ts";
 import { SstableStore as Base } from "../../../../durable-objects/bloom-sstable/sstable-store.ts";
 import { Committer } from "../../../../durable-objects/bloom-sstable/write/committer.ts";
+import { ExactAlarms } from "../../../../local/testing/stores/exact-alarms.ts";
 import type { BatchOperation, BatchOptions } from "../../../../shared/client/index.ts";
 import { registeredSender, type TopicSender } from "../../../../shared/config/topic-sender.ts";
 import { bloomSstable } from "../../../bloom-sstable/index.ts";
@@ -45,10 +46,8 @@ type CrashPoint = "before-commit" | "after-commit" | "on-disk";
 type SendFault = "lost" | "hold-before" | "hold-after";
 
 const world = {
-  aheadMs: 0,
   isHoldingAlarms: false,
-  /** By object name, like `sending`. */
-  alarms: new Map<string, number>(),
+  /** By object name. */
   sending: new Map<string, Set<object>>(),
   crashPoints: new Map<string, CrashPoint>(),
   /** How many group commits have had both applied and rejected batches. */
@@ -71,8 +70,9 @@ const newEvent = (method: string) => ({
 });
 const currentEvent = () => world.events.at(-1) ?? newEvent("none");
 
-const machineNow = Date.now;
-Date.now = () => machineNow() + world.aheadMs;
+const alarms = new ExactAlarms();
+Object.assign(globalThis, { setTimeout: alarms.setTimeout });
+Date.now = alarms.now;
 const record = (line: unknown) => void world.log.push(String(line));
 Object.assign(console, { warn: record, error: record });
 
@@ -145,8 +145,8 @@ function observe({ storage, id: { name = "" } }: DurableObjectState): void {
   Object.assign(storage, {
     async setAlarm(atMs: number) {
       if (isStore) currentEvent().alarms += 1;
-      world.alarms.set(name, atMs);
-      if (name.includes("/timed")) await setAlarm(atMs - world.aheadMs);
+      alarms.set(name, atMs);
+      if (name.includes("/timed")) await setAlarm(atMs - alarms.aheadMs);
     },
   });
 }
@@ -225,15 +225,17 @@ for (const method of EVENTS) {
   });
 }
 
+async function settle(): Promise<void> {
+  while ([...world.sending.values()].some(({ size }) => size > 0)) await scheduler.wait(2);
+}
+
 const controls = (env: Env) => ({
-  async settle() {
-    while ([...world.sending.values()].some(({ size }) => size > 0)) await scheduler.wait(2);
-  },
+  settle,
   now: () => Date.now(),
   pass(ms: number) {
-    world.aheadMs += ms;
+    alarms.aheadMs += ms;
   },
-  alarm: (name: string) => world.alarms.get(name) ?? null,
+  alarm: (name: string) => alarms.get(name),
   holdAlarms(isHolding: boolean) {
     world.isHoldingAlarms = isHolding;
   },
@@ -243,16 +245,10 @@ const controls = (env: Env) => ({
       realSetTimeout(run, ms < 1_000 ? ms : 10 * ms);
     Object.assign(globalThis, { setTimeout: isStretched ? stretched : realSetTimeout });
   },
-  loseAlarm: (name: string) => world.alarms.delete(name),
-  /** Lets time pass until the store's alarm is due, and runs it. Returns false if there is none. */
-  async ring(name: string) {
-    const atMs = world.alarms.get(name);
-    if (atMs === undefined) return false;
-    world.aheadMs += Math.max(0, atMs - Date.now());
-    world.alarms.delete(name);
-    await env.SSTABLE_STORE.getByName(name).ring();
-    return true;
-  },
+  loseAlarm: (name: string) => alarms.delete(name),
+  /** The sends count as part of the handler, which on Cloudflare may outlast them. */
+  ring: (name: string) =>
+    alarms.ring(name, () => env.SSTABLE_STORE.getByName(name).ring().then(settle)),
   /** Runs an alarm that was set before this runtime started. */
   wake: (name: string) => env.SSTABLE_STORE.getByName(name).ring(),
   /** Starts the batches in one tick, so that they share a request. Returns each one's version or error code. */
