@@ -9,8 +9,8 @@
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
-import { admittedTenant, type GuardedTenant } from "../http/guarded-tenants.ts";
-import type { Exchange } from "./exchange.ts";
+import type { Exchange } from "../middleware/exchange.ts";
+import { admittedTenant, type GuardedTenant } from "./guarded-tenants.ts";
 
 /** One ID is enough for one warning: of several concurrent sign-ins, the last is found. */
 const latest = /* @__PURE__ */ isolateWide(

@@ -10,7 +10,7 @@ import {
   type GuardedTenant,
   inheritedTenant,
   withGuardedTenant,
-} from "../http/guarded-tenants.ts";
+} from "./guarded-tenants.ts";
 
 /** Stands for null in the header. It is not a valid name, so it admits nobody. */
 const NO_TENANT = "(none)";

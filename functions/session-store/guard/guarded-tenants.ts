@@ -1,11 +1,14 @@
 /**
  * @module
- * Passes the result of the option `tenant` from a guard, `session()` or `withSession`, to the apps and mounted routes
- * behind it. Those have their own context, so the tenant travels with the request:
+ * The tenant's guard. A `session()` or `withSession` with the option `tenant` is a guard: the checks behind it that name
+ * no tenant must admit only that one. Inner apps have their own context, so the tenant has to travel with the request.
  *
- * 1. It is stored under the request's `Headers` object. Whatever gets that request inherits it, sign-ins included.
- * 2. A copy has another `Headers` object, so `session()` also names the tenant in a header where that matters. A
- *    visitor can send the header too, so it only hides sessions, and never chooses the tenant of a sign-in.
+ * 1. **An inner app gets the same request,** as through `app.fetch(c.req.raw)`. It finds the tenant under the request's
+ *    `Headers` object, and its sign-ins inherit it.
+ * 2. **It gets a copy,** as through `mount()`, `bodyLimit` or a service binding. If there is a session to hide,
+ *    `session()` names the tenant in a header (`guard-request.ts`). A visitor can send the header too, so it never
+ *    chooses the tenant of a sign-in, which then joins `main` (`hidden-sign-in.ts`).
+ * 3. **Several apps guard one request at once,** nested or side by side. A list of them settles who is admitted.
  */
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 
