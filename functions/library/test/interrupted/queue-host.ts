@@ -1,11 +1,12 @@
 /**
  * @module
- * Hosts a recipe that uses a store and a queue. After each step, it waits for the test, which may kill the runtime
- * instead of responding. The recipe's own requests also go to the test, and never to the network.
+ * Hosts a recipe that uses a store and perhaps a queue. After each step, it waits for the test, which may kill the
+ * runtime instead of responding. The recipe's own requests also go to the test, and never to the network.
  */
 import { env } from "cloudflare:workers";
 import {
   type Handlers,
+  PermanentError,
   consumers as realConsumers,
 } from "../../../line-streams/consumers/index.ts";
 import { patterns as realPatterns } from "../../index.ts";
@@ -44,8 +45,19 @@ function patterns(bindings: object) {
 /** Redelivers sooner after a crash than the recipe would. */
 export function consumers(handlers: Handlers<object>) {
   for (const topic of Object.values(handlers))
-    Object.assign(topic["sender"] ?? {}, { visibilityMs: 5_000 });
+    Object.assign(topic["sender"] ?? topic["exporter"] ?? {}, { visibilityMs: 5_000 });
   return realConsumers(handlers);
+}
+
+let latestTime = 0;
+
+/** Stops the recipe's clock at the time of the header `Now`, if there is one. The stores keep the real time. */
+export function setClock({ headers }: Request): void {
+  latestTime = Math.max(latestTime, Number(headers.get("Now")));
+}
+
+export class RecipeDate extends Date {
+  static override now = () => latestTime || Date.now();
 }
 
 const timeouts = new WeakMap<object, AbortController>();
@@ -71,6 +83,21 @@ export async function emailTicket({ id, userId }: { id: string; userId: string }
   const init = { method: "POST", headers: { key: id }, body: userId };
   const { ok } = await fetch(`https://mail.example/${userId}`, init);
   if (!ok) throw new Error("The email was rejected.");
+}
+
+export async function sendDigest(userId: string, { idempotencyKey }: { idempotencyKey: string }) {
+  await emailTicket({ id: idempotencyKey, userId });
+}
+
+/** The test's response is the outcome, or an error, which is permanent if its status is 400. */
+export async function runExport(
+  { id, userId }: { id: string; userId: string },
+  { onProgress }: { onProgress(percent: number): Promise<boolean> },
+) {
+  await onProgress(50);
+  const response = await fetch(`https://exports.example/${userId}`, { method: "POST", body: id });
+  if (response.ok) return await response.json();
+  throw new (response.status === 400 ? PermanentError : Error)(await response.text());
 }
 
 export const authenticate = ({ headers }: Request) => ({ id: headers.get("User") });

@@ -8,11 +8,7 @@ import { beforeAll, expect, inject, onTestFinished } from "vitest";
 import { ROOT } from "../../../../local/command-support/install-location.ts";
 import { parseExamples } from "../../../../local/testing/pages/page-examples.ts";
 import { bundleSource } from "../../../../local/testing/processes/bundle-source.ts";
-import {
-  moduleWorker,
-  QUIET,
-  startMiniflare,
-} from "../../../../local/testing/processes/miniflare.ts";
+import { moduleWorker, startMiniflare } from "../../../../local/testing/processes/miniflare.ts";
 import { createTempDir } from "../../../../local/testing/temp-dir.ts";
 import { createClient } from "../../../../shared/client/index.ts";
 
@@ -21,9 +17,9 @@ const KEY = "key-of-the-test";
 const RECOVERY = { timeout: 90_000, interval: 200 };
 
 interface Names {
-  /** The store with the outbox. */
   readonly store: string;
-  readonly topic: string;
+  /** Omitted if the recipe has no consumers. */
+  readonly topic?: string;
 }
 
 /** Returns a function that starts the recipe for one test, with empty stores. */
@@ -34,9 +30,11 @@ export function useQueueRecipe(page: string, names: Names) {
     const source = `${example?.code.replace("export default", "const recipe =")}
       import { withTooling } from "../../../tooling/index.ts";
       import { lineStreams as topics } from "../../../line-streams/index.ts";
-      import { AbortSignal, authenticate, emailTicket, fetch, sendReminder } from "./queue-host.ts";
+      import { AbortSignal, RecipeDate as Date, fetch, setClock } from "./queue-host.ts";
+      import { authenticate, emailTicket, runExport, sendDigest, sendReminder } from "./queue-host.ts";
       export default withTooling({
         async fetch(request, env, ctx) {
+          setClock(request);
           if (!request.url.endsWith("/cron")) return recipe.fetch(request, env, ctx);
           await recipe.scheduled?.({}, env);
           return new Response();
@@ -61,6 +59,10 @@ export class RunningRecipe {
   /** The requests that the recipe has sent to the outside world. */
   readonly received: { url: string; headers: Record<string, string>; body: string }[] = [];
   respond: (url: string) => Response = () => new Response();
+  /** The lines that the Worker has logged as errors. */
+  readonly errors: string[] = [];
+  /** The time on the recipe's clock from the next call on, which must not go back. Default: the real time. */
+  now = 0;
   readonly #code: string;
   readonly #names: Names;
   readonly #folder = createTempDir();
@@ -79,7 +81,7 @@ export class RunningRecipe {
       id: "test",
       sha256: hash("sha256", KEY),
       tenant: "main",
-      scopes: ["read", "write"],
+      scopes: ["read", "write", "admin"],
     };
     const worker = {
       ...moduleWorker(this.#code),
@@ -90,7 +92,9 @@ export class RunningRecipe {
       },
       durableObjects: {
         SSTABLE_STORE: { className: "SstableStore", useSQLite: true },
-        STREAM_MONITOR: { className: "StreamMonitor", useSQLite: true },
+        ...(this.#names.topic && {
+          STREAM_MONITOR: { className: "StreamMonitor", useSQLite: true },
+        }),
       },
       serviceBindings: {
         STEPS: async ({ url }: Request) => {
@@ -111,7 +115,12 @@ export class RunningRecipe {
         },
       },
     };
-    this.#runtime = startMiniflare([worker], { ...QUIET, resourcePersistencePath: this.#folder });
+    this.#runtime = startMiniflare([worker], {
+      resourcePersistencePath: this.#folder,
+      handleStructuredLogs: ({ level, message }) => {
+        if (level === "error") this.errors.push(message);
+      },
+    });
     this.#origin = (await this.#runtime.ready).origin;
   }
 
@@ -129,11 +138,12 @@ export class RunningRecipe {
   }
 
   get topic() {
-    return this.kv.topic(this.#names.topic);
+    return this.kv.topic(this.#names.topic ?? expect.unreachable("The recipe has no topic."));
   }
 
   async call(method: string, path: string, { body = "", user = "ann" } = {}) {
-    const response = await fetch(this.#origin + path, { method, body, headers: { User: user } });
+    const headers = { User: user, Now: `${this.now}` };
+    const response = await fetch(this.#origin + path, { method, body: body || null, headers });
     return { status: response.status, text: await response.text() };
   }
 
