@@ -101,6 +101,47 @@ describe("a wait with a limit", () => {
   });
 });
 
+describe("a grant during which the clock jumps", () => {
+  const grantAndJump = () => {
+    vi.setSystemTime(Date.now() + 600_000);
+    return json(GRANT);
+  };
+
+  it.for([{}, { holders: 3 }, { name: ["hose", "tap"] }])(
+    "is released if the wait is over, with %o",
+    async (options, { expect }) => {
+      const { service, asked } = serviceWith({ acquire: [grantAndJump] });
+      const work = vi.fn();
+      await expect(
+        withLock(service, { ...OPTIONS, ...options }, work, 20_000),
+      ).rejects.toMatchObject({
+        code: "no_answer",
+        outcome: "unknown",
+        detail: expect.stringContaining("was granted"),
+      });
+      expect(work).not.toHaveBeenCalled();
+      expect(asked.slice(1)).toEqual([
+        { url: expect.stringContaining("/garden/locks/hose/release"), body: { lease: "l" } },
+      ]);
+    },
+  );
+
+  it("is confirmed if there is time left", async ({ expect }) => {
+    const { service, asked } = serviceWith({ acquire: [grantAndJump, () => json(GRANT)] });
+    expect(await withLock(service, OPTIONS, ({ fence }) => fence, Infinity)).toBe(7);
+    expect(asked[1]).toEqual(asked[0]);
+  });
+
+  it("stays in doubt if the service then fails", async ({ expect }) => {
+    const problem = { code: "too_few_nodes", status: 503, retryable: true, outcome: "not_applied" };
+    const { service } = serviceWith({ acquire: [grantAndJump, () => json(problem, 503)] });
+    await expect(withLock(service, OPTIONS, () => {}, Infinity)).rejects.toMatchObject({
+      ...problem,
+      outcome: "unknown",
+    });
+  });
+});
+
 it("a wait limit that has no effect is logged once, also for `held.lock`", async ({ expect }) => {
   const warn = spyOnLog("warn");
   const kv = distributedLockApi(serviceWith({ acquire: [() => json(GRANT)] }).service);
