@@ -45,14 +45,11 @@ async function poll(app: RunningRecipe, { userId, id }: JobRef): Promise<Status>
 
 /** Requests an export, and holds its handler after this step until `resume` is called. */
 async function holdAfter(app: RunningRecipe, step: string) {
-  const [reached, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-  app.pauseAfter(step, () => {
-    reached.resolve();
-    return resumed.promise;
-  });
+  let resume: (() => void) | undefined;
+  app.pauseAfter(step, () => new Promise<void>((resolve) => (resume = resolve)));
   const job = await request(app);
-  await reached.promise;
-  return { job, resume: async () => resumed.resolve() };
+  await expect.poll(() => resume).toBeDefined();
+  return { job, resume: async () => resume?.() };
 }
 
 it("finishes every job for good, through ten kills under load and a late redelivery", async () => {
