@@ -38,10 +38,12 @@ export function isTrustedRequest(
 ): boolean {
   if (!isSafeMethod(request.method)) return isFromAllowedPage(request, origins);
   if (!isUpgradeFromPage(request) || !hasSessionCookie(request, getCookieContext())) return true;
-  if (isFromAllowedPage(request, origins) || isFromOwnHost(request)) return true;
-  // A browser does not show the page why its upgrade failed.
-  warnOnce(`session-store: ${BAD_UPGRADE_DETAIL}`);
-  return false;
+  return isFromAllowedPage(request, origins) || isFromOwnHost(request);
+}
+
+/** Call this before rejecting an untrusted request. A browser does not show the page why its upgrade failed. */
+export function logBadUpgrade(request: RequestOrigin): void {
+  if (isSafeMethod(request.method)) warnOnce(`session-store: ${BAD_UPGRADE_DETAIL}`);
 }
 
 const BAD_UPGRADE_DETAIL =

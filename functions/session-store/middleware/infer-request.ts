@@ -1,7 +1,7 @@
 import { allowsLanHttp } from "../../../shared/config/origins.ts";
 import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { cookieContext, cookieValues } from "../cookie.ts";
-import type { PlainRequest } from "./plain-exchange.ts";
+import type { PlainRequest } from "./exchange.ts";
 
 /** Infers as much of a request from its headers as the origin check and the cookie's name depend on. */
 export function inferRequest(headers: PlainRequest["headers"], env: WorkerEnv): PlainRequest {
