@@ -3,7 +3,7 @@
  * Reads a project's `package.json`. This module has no third-party imports.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
 export interface Manifest {
   readonly version?: string;
@@ -28,4 +28,11 @@ export function readManifest(folder: string): Manifest | null {
 
 export function getDependency(manifest: Manifest | null, name: string): string | undefined {
   return manifest?.dependencies?.[name] ?? manifest?.devDependencies?.[name];
+}
+
+/** The version of a package that is installed in this folder or a parent folder. */
+export function installedVersion(from: string, name: string): string | undefined {
+  const folder = join(from, "node_modules", name);
+  if (existsSync(folder)) return readManifest(folder)?.version;
+  return dirname(from) === from ? undefined : installedVersion(dirname(from), name);
 }

@@ -1,5 +1,8 @@
+import { join } from "node:path";
 import { describe, it } from "vitest";
-import { urlWatcher } from "./app-command.ts";
+import { spyOnLog } from "../../testing/spy-on-log.ts";
+import { projectFolder } from "../project/test/project-folder.ts";
+import { findDevProject, urlWatcher } from "./app-command.ts";
 
 describe("the URL that a command announces", () => {
   it.for([
@@ -24,5 +27,26 @@ describe("the URL that a command announces", () => {
     const watch = urlWatcher((origin) => found.push(origin));
     for (const character of output) watch(character);
     expect(found).toEqual([url]);
+  });
+});
+
+describe("a project with both configurations", () => {
+  const [CF, WRANGLER] = ["cloudflare.config.ts", "wrangler.toml"];
+
+  it.for([
+    [[], CF],
+    [[".wrangler/state/v3/do/a"], WRANGLER],
+    [[".wrangler/state/v3/do/a", ".cloudflare/state/a"], CF],
+  ] as const)("with the local data %j is developed with %s", ([data, config], { expect }) => {
+    const { dir } = projectFolder({
+      [CF]: "",
+      [WRANGLER]: "",
+      "package.json": JSON.stringify({ scripts: { deploy: "cf deploy" } }),
+      "node_modules/wrangler/package.json": '{ "version": "4.173.1" }',
+      ...Object.fromEntries(data.map((path) => [path, ""])),
+    });
+    const warn = spyOnLog("warn");
+    expect(findDevProject(dir)?.file?.path).toBe(join(dir, config));
+    expect(warn).toHaveBeenCalledTimes(config === WRANGLER ? 1 : 0);
   });
 });

@@ -1,10 +1,16 @@
 /** @module The command that serves the app: how it is started, and how its URL is found in its output. */
+
+import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, dirname, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
+import { installedVersion } from "../../command-support/manifest.ts";
 import { packageManager } from "../../command-support/user-tools.ts";
-import { getOption, ownDevCommand } from "../project/invocation.ts";
-import { findDevProject, usesCf } from "../project/project.ts";
+import { ownDevCommand } from "../project/invocation.ts";
+import { CF_CONFIG, findConfig } from "../project/locate.ts";
+import { deployedConfig, type Project, readProject, usesCf } from "../project/project.ts";
+import { getOption } from "../project/shell-commands.ts";
 
 export interface AppCommand {
   readonly program: string;
@@ -24,6 +30,23 @@ export function commandWords(userArgs: readonly string[]): readonly string[] {
   if (project !== null && usesCf(project) && userArgs.length > 0) return ["cf", "dev", ...userArgs];
   const projectCommand = project !== null && userArgs.length === 0 ? ownDevCommand(project) : null;
   return projectCommand ?? ["wrangler", "dev", ...userArgs];
+}
+
+/** Like `findProject`, but a project that `cf` deploys stays on Wrangler while only that has local Durable Objects. */
+export function findDevProject(from?: string): Project | null {
+  const path = findConfig(from);
+  if (path === null) return null;
+  const has = (folder: string) => existsSync(join(dirname(path), folder));
+  const staysOnWrangler =
+    has(".wrangler/state/v3/do") &&
+    !has(".cloudflare/state") &&
+    installedVersion(dirname(path), "wrangler") !== undefined;
+  const deployed = deployedConfig(path);
+  if (staysOnWrangler && deployed !== path)
+    warnOnce(
+      `dev uses ${basename(path)}, because your local Durable Objects are in .wrangler/state. To use ${CF_CONFIG}, with empty ones, run dev -- cf dev.`,
+    );
+  return readProject(staysOnWrangler ? path : deployed, process.env["CLOUDFLARE_ENV"] || undefined);
 }
 
 /**

@@ -3,9 +3,10 @@ import { existsSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { DATA_DIR_NAME } from "../../command-support/install-location.ts";
 import { isBuildOutput } from "../project/framework.ts";
-import { getOption, type Invocation, viteConfig } from "../project/invocation.ts";
+import { type Invocation, viteConfig } from "../project/invocation.ts";
 import { packageDir } from "../project/locate.ts";
 import { stateFolder } from "../project/project.ts";
+import { getOption } from "../project/shell-commands.ts";
 import type { AppRun } from "./app-run.ts";
 import { viteRoot } from "./vite.ts";
 

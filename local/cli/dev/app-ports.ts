@@ -3,8 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DEFAULT_BASES, isPortInUse } from "../../stack/supervisor/ports.ts";
 import { tryLockFolder } from "../../stack/supervisor/processes/folder-lock.ts";
-import { getOption, type Invocation, viteConfig } from "../project/invocation.ts";
+import { type Invocation, viteConfig } from "../project/invocation.ts";
 import { type Project, setting } from "../project/project.ts";
+import { getOption } from "../project/shell-commands.ts";
 import { viteRoot } from "./vite.ts";
 
 const WRANGLER_PORTS = [

@@ -3,9 +3,10 @@ import { existsSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { readManifest } from "../../command-support/manifest.ts";
 import { isNodeDevServer } from "../project/framework.ts";
-import { getOption, type Invocation, readInvocation, viteConfig } from "../project/invocation.ts";
+import { type Invocation, readInvocation, viteConfig } from "../project/invocation.ts";
 import { packageDir } from "../project/locate.ts";
 import { readProject } from "../project/project.ts";
+import { getOption } from "../project/shell-commands.ts";
 import { commandWords } from "./app-command.ts";
 import type { WorkerInvocation } from "./vite.ts";
 

@@ -12,8 +12,9 @@ import { userVariables } from "../../stack/supervisor/worker/dev-vars.ts";
 import type { Store } from "../project/app-needs.ts";
 import { COMPUTED_ENV, EXAMPLES_BINDING } from "../project/cf-config.ts";
 import { asList, asText, isTable } from "../project/config-file.ts";
-import { type Invocation, listOptionValues, optionVariables } from "../project/invocation.ts";
+import type { Invocation } from "../project/invocation.ts";
 import { type Project, setting, usesCf, variable } from "../project/project.ts";
+import { listOptionValues, optionVariables } from "../project/shell-commands.ts";
 import { EXAMPLES_VARIABLE, STORE_VARIABLES } from "../project/store-variables.ts";
 import { previewVariablesPath, type WorkerInvocation } from "./vite.ts";
 

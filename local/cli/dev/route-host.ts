@@ -1,7 +1,8 @@
 /** @module If a Worker has routes, `wrangler dev` gives every request the first route's hostname instead of localhost. */
 import { asList, asText, valueAt } from "../project/config-file.ts";
-import { getOption, type Invocation } from "../project/invocation.ts";
+import type { Invocation } from "../project/invocation.ts";
 import { type Project, setting } from "../project/project.ts";
+import { getOption } from "../project/shell-commands.ts";
 import { EXAMPLES_VARIABLE } from "../project/store-variables.ts";
 import type { VariablesFile } from "./app-variables.ts";
 import { ownValue } from "./app-workers.ts";

@@ -4,9 +4,10 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import { getDependency } from "../../command-support/manifest.ts";
 import { asList, asText, parseConfig, valueAt } from "../project/config-file.ts";
 import { CONFIG_REDIRECT, isNodeDevServer } from "../project/framework.ts";
-import { getOption, type Invocation, viteConfig } from "../project/invocation.ts";
+import { type Invocation, viteConfig } from "../project/invocation.ts";
 import { packageDir } from "../project/locate.ts";
 import type { Project } from "../project/project.ts";
+import { getOption } from "../project/shell-commands.ts";
 
 export interface WorkerInvocation extends Invocation {
   /** Set if the Worker runs in another Worker's dev server, as Vite's auxiliary Workers do. */

@@ -3,9 +3,10 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { readManifest } from "../../command-support/manifest.ts";
 import { isNodeDevServer } from "../project/framework.ts";
-import { type Invocation, readInvocation, shellCommands } from "../project/invocation.ts";
+import { type Invocation, readInvocation } from "../project/invocation.ts";
 import { configIn } from "../project/locate.ts";
 import { deployedConfig, type Project, unconfiguredProject } from "../project/project.ts";
+import { shellCommands } from "../project/shell-commands.ts";
 
 export interface ScriptCommand extends Invocation {
   /** The script's name. */

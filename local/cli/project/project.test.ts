@@ -1,14 +1,6 @@
 import { basename, join } from "node:path";
 import { describe, it } from "vitest";
-import { spyOnLog } from "../../testing/spy-on-log.ts";
-import {
-  deployedConfig,
-  findDevProject,
-  projectSources,
-  readProject,
-  setting,
-  variable,
-} from "./project.ts";
+import { deployedConfig, projectSources, readProject, setting, variable } from "./project.ts";
 import { projectFolder } from "./test/project-folder.ts";
 
 const TOML = `
@@ -69,37 +61,24 @@ it("finds the code of a configuration that has its own folder", ({ expect }) => 
 
 describe("a project with both configurations", () => {
   const [CF, WRANGLER] = ["cloudflare.config.ts", "wrangler.toml"];
-  const folderWith = (scripts: object, more = {}) =>
-    projectFolder({
-      [CF]: "",
-      [WRANGLER]: "",
-      "package.json": JSON.stringify({ scripts }),
-      ...more,
-    }).dir;
 
   it.for([
     [{ deploy: "npm run ship", try: "cf deploy", ship: "wrangler deploy" }, WRANGLER],
     [{ deploy: "tsc && pnpm ship", old: "wrangler deploy", ship: "cf deploy" }, CF],
+    [{ deploy: "npm run -s ship", old: "wrangler deploy", ship: "cf deploy" }, CF],
+    [{ deploy: "npm run-script ship", old: "cf deploy", ship: "wrangler deploy" }, WRANGLER],
+    [{ deploy: "bun ship", old: "wrangler deploy", ship: "cf deploy" }, CF],
+    [{ deploy: "npm --prefix api run deploy && cf deploy" }, CF],
+    [{ deploy: "cd api && wrangler deploy && cd .. && cf deploy" }, CF],
     [{ dev: "wrangler dev", deploy: "node ship.mjs", try: "cf deploy --dry-run" }, WRANGLER],
     [{ "//": ["a comment"], dev: "cf dev", bundle: "wrangler deploy --dry-run" }, CF],
   ] as const)("with the scripts %j deploys %s", ([scripts, config], { expect }) => {
-    expect(basename(deployedConfig(join(folderWith(scripts), WRANGLER)))).toBe(config);
-  });
-
-  it.for([
-    [[], CF],
-    [[".wrangler/state/v3/do/a"], WRANGLER],
-    [[".wrangler/state/v3/do/a", ".cloudflare/state/a"], CF],
-  ] as const)("with the local data %j is developed with %s", ([data, config], { expect }) => {
-    const dir = folderWith(
-      { deploy: "cf deploy" },
-      {
-        "node_modules/wrangler/package.json": '{ "version": "4.173.1" }',
-        ...Object.fromEntries(data.map((path) => [path, ""])),
-      },
-    );
-    const warn = spyOnLog("warn");
-    expect(findDevProject(dir)?.file?.path).toBe(join(dir, config));
-    expect(warn).toHaveBeenCalledTimes(config === WRANGLER ? 1 : 0);
+    const { dir } = projectFolder({
+      [CF]: "",
+      [WRANGLER]: "",
+      "package.json": JSON.stringify({ scripts }),
+      "api/package.json": JSON.stringify({ scripts: { deploy: "wrangler deploy" } }),
+    });
+    expect(basename(deployedConfig(join(dir, WRANGLER)))).toBe(config);
   });
 });
