@@ -4,8 +4,15 @@
  * here.
  */
 import type { ConfigEdit } from "./config-edit.ts";
-import { valueAt } from "./config-file.ts";
-import { withoutComments } from "./sources.ts";
+import { asText, valueAt } from "./config-file.ts";
+import {
+  isKnown,
+  memberOf,
+  readDefaultExport,
+  Table,
+  UNKNOWN,
+  type Value,
+} from "./static-values.ts";
 import { EXAMPLES_VARIABLE } from "./store-variables.ts";
 
 /** Under Vite, local files override only secrets, so the configuration itself must turn on the examples. */
@@ -14,40 +21,84 @@ export const COMPUTED_ENV = "worker.env, within defineConfig(({ isPreview, mode 
 /** The branch of that binding that no deployment takes. */
 const DEVELOPMENT_BRANCH = /[\w.]*\bmode\s*===?\s*["']development["']\s*\?\s*["']local["']\s*:/g;
 
-/** Extracts the settings that are written as literals. A computed variable gets its own name as a placeholder value. */
-export function searchCfConfig(text: string): unknown {
-  const code = withoutComments(text).replace(DEVELOPMENT_BRANCH, "");
-  const literal = (name: string) =>
-    new RegExp(String.raw`\b${name}\s*[:=]\s*["']([^"']+)`).exec(code)?.[1];
-  const calls = (name: string) =>
-    [
-      ...code.matchAll(new RegExp(String.raw`(\w+)["']?:\s*${name}\(\s*(?:["']([^"']*))?`, "g")),
-    ].map(([, key = "", value = key]) => [key, value] as const);
-  const vars = Object.fromEntries(calls("bindings.text"));
-  const object = { type: "durable-object", storage: "sqlite" };
-  const durableObjects = { bindings: calls("bindings.durableObject").map(([name]) => ({ name })) };
-  const rules = /\brunWorkerFirst:\s*\[([^\]]*)/.exec(text)?.[1];
+const NAME_PLACEHOLDER = "YOUR-WORKER";
+
+/** Reads the Worker that the file exports. */
+function readWorker(text: string): Value {
+  const config = readDefaultExport(text.replace(DEVELOPMENT_BRANCH, ""), (callee, argument) => {
+    if (["defineConfig", "defineWorker", "exports.durableObject"].includes(callee)) return argument;
+    const type = /^bindings\.(\w+)$/.exec(callee)?.[1];
+    return type === undefined
+      ? UNKNOWN
+      : new Table([
+          ["type", type],
+          ["value", argument],
+        ]);
+  });
+  return memberOf(config, "worker") ?? UNKNOWN;
+}
+
+/**
+ * Returns the Worker's settings in Wrangler's format, without those that cannot be read. A key of `exports` or `env`
+ * counts as declared whatever its value is, and a computed variable gets its own name as a placeholder value.
+ */
+export function readCfConfig(text: string): unknown {
+  const worker = readWorker(text);
+  const known = (...path: readonly string[]) => {
+    const value = memberOf(worker, ...path);
+    return isKnown(value) ? value : undefined;
+  };
+  const keysOf = (section: string) => {
+    const table = memberOf(worker, section);
+    return table instanceof Table ? [...table.keys()] : [];
+  };
+  const typeOf = (name: string) => known("env", name, "type");
+  const mayBe = (type: string) => keysOf("env").filter((name) => (typeOf(name) ?? type) === type);
+  const vars = Object.fromEntries(
+    mayBe("text")
+      // Any other binding of an unknown type may be a secret that is not set yet.
+      .filter((name) => typeOf(name) !== undefined || name === EXAMPLES_VARIABLE)
+      .map((name) => [name, known("env", name, "value") ?? name]),
+  );
+  const durableObjects = { bindings: mayBe("durableObject").map((name) => ({ name })) };
   return {
-    name: literal("name"),
-    main: literal("entrypoint") ?? /["']([^"']+)["']\s*with\s*\{[^}]*cf-worker/.exec(code)?.[1],
-    compatibility_date: literal("compatibilityDate"),
+    name: known("name"),
+    main: known("entrypoint"),
+    compatibility_date: known("compatibilityDate"),
+    compatibility_flags: known("compatibilityFlags"),
     vars,
-    secrets: { required: calls("bindings.secret").map(([name]) => name) },
-    exports: Object.fromEntries(calls("exports.durableObject").map(([name]) => [name, object])),
+    secrets: { required: mayBe("secret") },
+    exports: Object.fromEntries(
+      keysOf("exports").map((name) => [
+        name,
+        { storage: known("exports", name, "storage") ?? "sqlite" },
+      ]),
+    ),
     durable_objects: durableObjects,
     assets: {
-      run_worker_first: rules?.match(/!?\/[^"']*/g) ?? undefined,
-      not_found_handling: literal("notFoundHandling"),
+      run_worker_first: known("assets", "runWorkerFirst"),
+      not_found_handling: known("assets", "notFoundHandling"),
     },
-    observability: /\bobservability\b/.test(code) ? { enabled: true } : undefined,
-    // A Preview evaluates the same file, and so gets the same variables and bindings.
-    previews: /\bINSTANCE\b.*\bisPreview\b/.test(code)
-      ? {
-          vars: { ...vars, INSTANCE: `${vars["INSTANCE"]}-preview` },
-          durable_objects: durableObjects,
-        }
-      : undefined,
+    observability: {
+      enabled: known("observability", "logs", "enabled") ?? known("observability", "enabled"),
+    },
+    // A Preview evaluates the same file, so only a computed INSTANCE can differ from production's.
+    previews:
+      keysOf("env").includes("INSTANCE") && known("env", "INSTANCE") === undefined
+        ? { vars: { ...vars, INSTANCE: "preview" }, durable_objects: durableObjects }
+        : undefined,
   };
+}
+
+/** The Worker's name for a command or a binding, or a placeholder. */
+export function cfWorkerName(config: unknown): string {
+  return asText(valueAt(config, "name")) ?? NAME_PLACEHOLDER;
+}
+
+/** Adds an explanation if the lines contain the placeholder for the Worker's name. */
+export function withNameNote(lines: readonly string[]): string[] {
+  const note = `Could not read a single worker.name, so replace ${NAME_PLACEHOLDER} with the name that you deploy.`;
+  return [...lines, ...(lines.some((line) => line.includes(NAME_PLACEHOLDER)) ? [note] : [])];
 }
 
 /** Formats edits as lines for the user to paste, grouped by the section that they belong in. */
@@ -58,10 +109,10 @@ export function cfLines(edits: readonly ConfigEdit[], config: unknown): string[]
     if (location && line)
       linesBySection.set(location, [...(linesBySection.get(location) ?? []), line]);
   }
-  return [
+  return withNameNote([
     '// Import bindings and exports from "cf/config".',
     ...[...linesBySection].flatMap(([location, lines]) => [`// In ${location}:`, ...lines]),
-  ];
+  ]);
 }
 
 function cfLine(
@@ -88,7 +139,7 @@ function cfLine(
     case "secrets":
       return ["worker.env", `${value}: bindings.secret(),`];
     case "durable_objects": {
-      const target = `worker: "${valueAt(config, "name") ?? "YOUR-WORKER"}", exportName: "${valueAt(value, "class_name")}"`;
+      const target = `worker: "${cfWorkerName(config)}", exportName: "${valueAt(value, "class_name")}"`;
       return ["worker.env", `${valueAt(value, "name")}: bindings.durableObject({ ${target} }),`];
     }
     default: {

@@ -7,9 +7,7 @@ import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { DATA_DIR_NAME, ROOT } from "../../command-support/install-location.ts";
 
-/**
- * The configuration file of the `cf` command. It is code, so it is only searched as text, and never parsed or edited.
- */
+/** The configuration file of the `cf` command. It is code, and is never run or edited. */
 export const CF_CONFIG = "cloudflare.config.ts";
 
 /** Wrangler's files come first, in Wrangler's order of precedence. */
