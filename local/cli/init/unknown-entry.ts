@@ -2,6 +2,7 @@
 import { readdirSync } from "node:fs";
 import { parse, posix } from "node:path";
 import { getDependency } from "../../command-support/manifest.ts";
+import { describeUnreadable } from "../project/config-checks.ts";
 import { asText } from "../project/config-file.ts";
 import { isNodeDevServer, OUTPUT_PATH } from "../project/framework.ts";
 import { viteConfig } from "../project/invocation.ts";
@@ -16,6 +17,12 @@ const NITRO = ["nitro", "nitropack", "nuxt", "vinxi", "@solidjs/start", "@analog
 
 /** Returns the manual step, or null if the entry is known or the project has no Worker yet. */
 export function adviseOnEntry(plan: Plan, project: Project): string | null {
+  const byHand = `Or follow "Set it up by hand" in the package's docs/getting-started.md.`;
+  const unreadable = describeUnreadable(project, ["entrypoint"]);
+  if (unreadable !== null)
+    return `init cannot tell which file is your Worker's entry. ${unreadable}
+Write entrypoint as a string, after any spread and the same in every mode, then run init again.
+${byHand}`;
   const main = asText(setting(project, "main"));
   const key = usesCf(project) ? "entrypoint" : "main";
   if (main === undefined ? !mayHaveApp(plan, project) : !lacksExtension(plan, main)) return null;
@@ -28,7 +35,7 @@ ${action} to one of these, then run init again:
   - The Worker that your framework builds, such as .output/server/index.mjs with Nitro.
   - Your own entry, with its extension, if your build deploys its exports unchanged.
   - ${NEW_ENTRY}, for a new Worker. It will not serve your app's pages.
-Or follow "Set it up by hand" in the package's docs/getting-started.md.`;
+${byHand}`;
 }
 
 function mayHaveApp(plan: Plan, project: Project): boolean {

@@ -2,7 +2,13 @@
 import { dirname, posix, relative, resolve } from "node:path";
 import { needsRedis, requiredSecrets, storeSelectablePatterns } from "../project/app-needs.ts";
 import { cfLines } from "../project/cf-config.ts";
-import { CONFIG_CHECKS, type ConfigIssue, type Requirements } from "../project/config-checks.ts";
+import {
+  CONFIG_CHECKS,
+  type ConfigIssue,
+  describeUnreadable,
+  type Requirements,
+  withCaveat,
+} from "../project/config-checks.ts";
 import { type ConfigEdit, describeEdit, editConfig, withEdit } from "../project/config-edit.ts";
 import { asText } from "../project/config-file.ts";
 import { OUTPUT_PATH } from "../project/framework.ts";
@@ -56,15 +62,18 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
   const path = relative(plan.folder, project.file?.path ?? "");
   const entry = relative(project.dir, resolve(plan.folder, worker.entry));
   const unapplied: ConfigEdit[] = [];
+  const cfPaths: string[] = [];
   let isRequired = false;
   let { config } = project;
-  const applyFix = ({ isError, problem, fix }: ConfigIssue) => {
+  const applyFix = (issue: ConfigIssue) => {
+    const { isError, problem, fix } = withCaveat(project, issue);
     if (typeof fix === "string") return plan.leave(`${problem} ${fix}`, { isRequired: isError });
     config = fix.reduce(withEdit, config);
     const edited = usesCf(project) ? null : editConfig({ path, text: plan.read(path) ?? "" }, fix);
     if (edited !== null)
       return plan.edit(path, edited, { reasons: [problem], isRequired: isError });
     unapplied.push(...fix);
+    cfPaths.push(...(issue.cfPaths ?? []));
     isRequired ||= isError;
   };
 
@@ -95,7 +104,10 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
     const lines = usesCf(project)
       ? cfLines(unapplied, project.config)
       : unapplied.map(describeEdit);
-    plan.leave(formatSection(`Edit ${path} by hand:`, lines), { isRequired });
+    const caveat = describeUnreadable(project, cfPaths);
+    const heading =
+      caveat === null ? `Edit ${path} by hand:` : `${caveat} Add the lines that it lacks:`;
+    plan.leave(formatSection(heading, lines), { isRequired });
   }
 
   // This flag is only suggested, never applied, because it also affects the routing of the user's own requests.

@@ -90,6 +90,26 @@ export function readCfConfig(text: string): unknown {
   };
 }
 
+/**
+ * Lists where the file cannot be read on the way to these settings.
+ *
+ * @param paths below `worker`, such as `env.INSTANCE`
+ */
+export function findUnreadable(text: string, paths: readonly string[]): string[] {
+  const worker = readWorker(text);
+  const places = paths.flatMap((path) => {
+    const keys = path.split(".");
+    if (isKnown(memberOf(worker, ...keys))) return [];
+    // Name the object that may hide the key, rather than a key that the file never mentions.
+    const hiddenAt = keys.findIndex((key, at) => {
+      const owner = memberOf(worker, ...keys.slice(0, at));
+      return !(owner instanceof Table && owner.has(key));
+    });
+    return ["worker", ...(hiddenAt === -1 ? keys : keys.slice(0, hiddenAt))].join(".");
+  });
+  return [...new Set(places)];
+}
+
 /** The Worker's name for a command or a binding, or a placeholder. */
 export function cfWorkerName(config: unknown): string {
   return asText(valueAt(config, "name")) ?? NAME_PLACEHOLDER;
