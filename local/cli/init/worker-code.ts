@@ -18,8 +18,9 @@ import { findDefaultClass } from "../project/definitions.ts";
 import { DEFAULT_PATTERNS } from "../project/example-routes.ts";
 import { OUTPUT_PATH } from "../project/framework.ts";
 import { hasNodeAstroAdapter } from "../project/invocation.ts";
+import { findUnlisted, UNREADABLE_MOUNT } from "../project/mounted-patterns.ts";
 import { isOwnClass, type Project, setting, usesCf, variable } from "../project/project.ts";
-import { readSourceFiles, withoutComments } from "../project/sources.ts";
+import { readSourceFiles, type SourceFile, withoutComments } from "../project/sources.ts";
 import { parseModule } from "../project/syntax.ts";
 import * as code from "./code-edits.ts";
 import { planFramework } from "./framework-config.ts";
@@ -128,7 +129,7 @@ export function planCode(plan: Plan, project: Project, additions: Additions): Wo
   const hasMount =
     !hasOwnMount && served.length > 0 && addFile(plan, tooling, files.toolingModule(served));
   if (hasMount || hasOwnMount)
-    extendMount(plan, { path: hasMount ? tooling : entry, ids: served, sources });
+    extendMount(plan, { path: hasMount ? tooling : entry, ids: served, sourceFiles });
 
   const examplesPath = isScaffolded ? "" : files.EXAMPLES_PATH;
   const routes = isScaffolded ? entry : `${dir}/routes.ts`;
@@ -283,21 +284,30 @@ interface Mount {
   /** The file that is expected to call `tooling`. */
   readonly path: string;
   readonly ids: readonly PatternId[];
-  readonly sources: readonly string[];
+  readonly sourceFiles: readonly SourceFile[];
 }
 
-function extendMount(plan: Plan, { path, ids, sources }: Mount): void {
+function extendMount(plan: Plan, { path, ids, sourceFiles }: Mount): void {
   const text = plan.read(path) ?? "";
   const hasMountInFile = detectUsage([text]).hasMount;
-  const mounts = hasMountInFile ? [text] : sources.filter((one) => detectUsage([one]).hasMount);
-  const missing = ids.filter(
-    (id) => !mounts.some((one) => code.importsFrom(one, `edge-kv-patterns/${id}`)),
-  );
+  const unlistedWith = (content: string) => {
+    const file = { path: join(plan.folder, path), text: withoutComments(content) };
+    const all = [file, ...sourceFiles.filter((one) => one.path !== file.path)];
+    return findUnlisted(ids, { mounts: hasMountInFile ? [file] : all, files: all });
+  };
+  const { ids: missing, isCertain } = unlistedWith(text);
   if (missing.length === 0) return;
   const [names, imports] = [missing.map(files.toCamelCase), missing.map(files.patternImport)];
   const isSafe = hasMountInFile && !names.some((name) => code.mentions(text, name));
-  const edited = isSafe ? code.addToPatterns(text, names) : null;
-  if (edited !== null) plan.edit(path, code.addImports(edited, imports));
+  const extended = isSafe ? code.addToPatterns(text, names) : null;
+  const edited = extended && code.addImports(extended, imports);
+  if (!isCertain)
+    plan.leave(
+      formatSection(`${UNREADABLE_MOUNT} Check that it has ${names.join(", ")}:`, imports),
+      { isRequired: false },
+    );
+  // The file's only list of patterns need not be the mount's.
+  else if (edited !== null && unlistedWith(edited).ids.length === 0) plan.edit(path, edited);
   else
     plan.leave(
       formatSection(`Add ${names.join(", ")} to the patterns of your tooling mount:`, imports),

@@ -27,20 +27,27 @@ describe("findUnmounted", () => {
     ["export default wrap({ fetch }, { patterns: [lineStreams] })", ["leaderboard"]],
     ["const options = { patterns: [...shared] }; tooling(options)", ["line-streams"]],
     ["tooling({ patterns: shared }); tooling({ patterns: [lineStreams] })", []],
-    ["tooling({ patterns: choose() }); patterns(env).stores()", ["bloom-sstable"]],
-    ["const loop = [...loop]; tooling({ patterns: loop })", []],
     [`${MOUNT} db.store("a")`, []],
     [
       `${MOUNT} db.store("a"); export { SstableStore } from "edge-kv-patterns/durable-objects"`,
       ["bloom-sstable"],
     ],
   ] as const)("reads %s", ([code, missing], { expect }) => {
-    expect(unmounted(code)).toEqual(missing);
+    expect(unmounted(code)).toEqual({ ids: missing, isCertain: true });
+  });
+
+  it.for([
+    ["tooling({ patterns: choose() })", ["line-streams", "leaderboard"]],
+    ["tooling({ patterns: [boards, ...imported] })", ["line-streams"]],
+    ["const loop = [...loop]; tooling({ patterns: loop })", ["line-streams", "leaderboard"]],
+  ] as const)("cannot tell from the imports what %s has", ([code, unseen], { expect }) => {
+    const { ids, isCertain } = unmounted(code);
+    expect([new Set(ids), isCertain]).toEqual([new Set(unseen), false]);
   });
 
   it("covers every pattern", ({ expect }) => {
     const calls = "store cached ring.get lock quorum.get limiter sessions shards.get".split(" ");
     const code = `tooling({ patterns: [] }); ${calls.map((call) => `kv.${call}("a");`).join("")}`;
-    expect(unmounted(code)).toEqual(PATTERNS.map(({ id }) => id));
+    expect(unmounted(code).ids).toEqual(PATTERNS.map(({ id }) => id));
   });
 });

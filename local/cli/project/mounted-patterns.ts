@@ -16,17 +16,32 @@ const AMBIGUOUS_METHODS: Readonly<Partial<Record<PatternId, string>>> = {
   "distributed-lock": "lock",
 };
 
-export function findUnmounted(files: readonly SourceFile[], usage: Usage): PatternId[] {
-  const listed = files.flatMap((file) => listedPatterns(file, files));
-  // A list that is computed at run time may hold any pattern that the app imports.
-  const isMounted = (path: string) =>
-    listed.includes(path) ||
-    (listed.includes(null) && files.some(({ text }) => text.includes(path)));
+export interface Unmounted {
+  readonly ids: readonly PatternId[];
+  /** False if part of a list could not be read, and may hold these patterns after all. */
+  readonly isCertain: boolean;
+}
+
+/** @param mounts the files to search for mounts */
+export function findUnlisted(
+  ids: readonly PatternId[],
+  { mounts, files }: Readonly<Record<"mounts" | "files", readonly SourceFile[]>>,
+): Unmounted {
+  const listed = mounts.flatMap((file) => listedPatterns(file, files));
+  return {
+    ids: ids.filter((id) => !listed.includes(`${PACKAGE}/${id}`)),
+    isCertain: !listed.includes(null),
+  };
+}
+
+export const UNREADABLE_MOUNT = "Could not read the patterns of the tooling mount.";
+
+export function findUnmounted(files: readonly SourceFile[], usage: Usage): Unmounted {
   const isUsed = (id: PatternId) =>
     usage.patterns.includes(id) ||
     (usage.exportedObjects.includes(OBJECT_CLASSES[id] ?? "") &&
       files.some((file) => usesMethod(file, AMBIGUOUS_METHODS[id])));
-  return PATTERNS.map(({ id }) => id).filter((id) => !isMounted(`${PACKAGE}/${id}`) && isUsed(id));
+  return findUnlisted(PATTERNS.map(({ id }) => id).filter(isUsed), { mounts: files, files });
 }
 
 /** Returns the import path of each pattern in a file's mounts, or null for one that cannot be followed. */
