@@ -18,7 +18,7 @@ const SERVES = /(?<! -\S+) (?:vite:)?(?:dev|preview|serve)(?: |$)|\b(?:vite|next
 /** `wrangler preview` deploys a Preview. */
 const DEPLOYS = /\b(?:deploy|upload|wrangler preview)(?: |$)/;
 /** A call of another script is examined there, and Pages runs no Worker. */
-const INDIRECT = /^(?:npm|pnpm|yarn|bun) run |\bwrangler pages /;
+const INDIRECT = /^(?:(?:npm|pnpm|yarn|bun|vp) run|vpr) |\bwrangler pages /;
 
 /**
  * Ignores what follows a `cd`, which belongs to another project.

@@ -56,6 +56,23 @@ describe("the project that a command runs", () => {
       },
       "vite api/wrangler.json qa",
     ],
+    [
+      "vp dev",
+      { ...scripts({ dev: "wrangler dev" }), "vite.config.ts": PLUGIN },
+      "vite wrangler.toml",
+    ],
+    [
+      "vp run dev -e qa",
+      { ...scripts({ dev: "wrangler dev" }), "vite.config.ts": PLUGIN },
+      "wrangler wrangler.toml qa",
+    ],
+    [
+      "vpr both",
+      { ...scripts({ both: 'concurrently "vp dev" "tsc -w"' }), "vite.config.ts": PLUGIN },
+      "vite wrangler.toml",
+    ],
+    ["vp exec wrangler dev -e qa", { "vite.config.ts": PLUGIN }, "wrangler wrangler.toml qa"],
+    ["vp test", { "vite.config.ts": PLUGIN }, "null wrangler.toml"],
     ["astro dev", astro("^12.6.12"), "null wrangler.toml"],
     ["astro dev", astro("^13.0.0"), "vite wrangler.toml"],
     [
@@ -99,6 +116,8 @@ it.for<[Files, string | undefined]>([
   [scripts({ dev: "next dev" }), undefined],
   [{ ...scripts({ dev: "vite" }), "vite.config.ts": PLUGIN }, "npm run dev"],
   [{ ...scripts({ dev: "edge-kv-patterns dev" }), "vite.config.ts": PLUGIN }, "vite"],
+  [{ ...scripts({ dev: "vp dev" }), "vite.config.ts": PLUGIN }, "npm run dev"],
+  [{ "package.json": '{"devDependencies":{"vite-plus":"1"}}', "vite.config.ts": PLUGIN }, "vp dev"],
   [{ "cloudflare.config.ts": "" }, "cf dev"],
 ])(
   "dev runs the project's own command if Wrangler cannot serve it: %j",
