@@ -17,9 +17,13 @@ const hasData = (dir: string) => DATA_NAMES.some((name) => existsSync(join(dir, 
 
 const firstServer = ({ workers: [first] }: AppRun) => first.server ?? first;
 
-/** Where the first Worker's dev server stores the Durable Objects. */
-export function stateDir(run: AppRun): string {
-  const server = firstServer(run);
+/** Lists the folders with Durable Objects. Under a task runner, each Worker's dev server has its own. */
+export function stateDirs(run: AppRun): string[] {
+  return [...new Set(run.workers.map((worker) => stateDir(run, worker.server ?? worker)))];
+}
+
+/** Where a dev server, by default the first Worker's, stores the Durable Objects. */
+export function stateDir(run: AppRun, server: Invocation = firstServer(run)): string {
   const chosen = getOption(server.args, "--persist-to");
   if (chosen === undefined) return join(serverDir(server), stateFolder(server.project));
   const isInScript = getOption(run.words, "--persist-to") === undefined;

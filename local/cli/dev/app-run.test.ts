@@ -3,7 +3,7 @@ import { join, relative } from "node:path";
 import { describe, expect, it } from "vitest";
 import { type Files, projectFolder } from "../project/test/project-folder.ts";
 import { urlWatcher } from "./app-command.ts";
-import { chooseDataDir } from "./app-data.ts";
+import { chooseDataDir, stateDirs } from "./app-data.ts";
 import { otherServerPorts, reserveWranglerPorts } from "./app-ports.ts";
 import { readRun } from "./app-run.ts";
 import { variablesFile } from "./app-variables.ts";
@@ -114,6 +114,19 @@ describe("the data folder", () => {
     const { dir, run } = workspace({ [`${DATA}/redis/a`]: "", [`site/${DATA}/redis/a`]: "" });
     expect(chooseDataDir(run(""), join(dir, DATA)).notice).toMatch(/--data .*site/);
   });
+});
+
+it.for<[string, Files, string[]]>([
+  ["", {}, ["site"]],
+  [TURBO, {}, ["site", "jobs"]],
+  [
+    TURBO,
+    { "jobs/package.json": devScript("wrangler dev --persist-to ../site/.wrangler/state") },
+    ["site"],
+  ],
+])("the command '%s' with %j keeps Durable Objects in %j", ([command, files, folders]) => {
+  const { dir, run } = workspace(files);
+  expect(stateDirs(run(command))).toEqual(folders.map((one) => join(dir, one, ".wrangler/state")));
 });
 
 it.for([

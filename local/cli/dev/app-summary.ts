@@ -5,7 +5,7 @@ import type { Variables } from "./app-variables.ts";
 import type { SideWorker } from "./objects/side-worker.ts";
 
 interface Summary {
-  readonly objectsDir: string;
+  readonly objectsDirs: readonly string[];
   readonly origin: string;
   readonly worker: SideWorker | null;
   readonly app: RunningApp;
@@ -22,6 +22,7 @@ export function appSummary(summary: Summary): string {
   const { origin, worker, app, consoleLink, mountProblem, variables, dataDir } = summary;
   const { UPSTASH_REDIS_REST_URL: redis, DATABASE_URL: postgres, INSTANCE: instance } = variables;
   const file = relative(".", summary.variablesPath);
+  const folders = [dataDir, ...summary.objectsDirs].map((dir) => relative(".", dir) || ".");
   const rows: readonly (readonly [name: string, value: string | undefined])[] = [
     ["App", origin],
     ["Worker", worker ? `${worker.origin}  (your entry, without the framework)` : undefined],
@@ -35,7 +36,7 @@ export function appSummary(summary: Summary): string {
         `${instance}, which has this project's earlier data. To use another, set INSTANCE in ${file}`,
     ],
     ["Variables", `added to ${file} until you stop`],
-    ["Data", `${relative(".", dataDir) || "."} and ${relative(".", summary.objectsDir)}`],
+    ["Data", `${folders.slice(0, -1).join(", ")} and ${folders.at(-1)}`],
     ["Stop", "Ctrl-C"],
   ];
   const lines = rows.flatMap(([name, value]) =>
