@@ -43,7 +43,7 @@ export const ALTERNATIVES: Readonly<Record<PatternId, Alternative>> = {
     name: "The Rate Limiting binding",
     takes: [{}],
     stored: {},
-    lacks: "Counts are approximate, per Cloudflare location, and only over 10 or 60 s.",
+    lacks: "Counts are approximate, per Cloudflare location by default, and only over 10 or 60 s.",
   },
   "cache-aside": {
     name: "Workers KV",
