@@ -209,7 +209,7 @@ function detectAsyncValue(name: string, value: unknown): MalformedSetting | null
   if (!isPromise && typeof asRecord(value)["get"] !== "function") return null;
   const rule = isPromise
     ? "it is a promise, so await it first"
-    : "it is a binding, and Secrets Store bindings are not supported. Replace it with a Worker secret (`npx wrangler secret put`)";
+    : "it is a binding, and Secrets Store bindings are not supported. Replace it with a Worker secret (`npx wrangler secret put`, or bindings.secret() with cf)";
   return { kind: "malformed", name, sentence: `${name} is malformed: ${rule}.` };
 }
 
