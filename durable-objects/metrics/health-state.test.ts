@@ -36,6 +36,35 @@ const failed = (count: number, { of }: { readonly of: number }, cause = "redis_u
 });
 const FINE = { "status:200": 10, requests: 10 };
 
+describe("a stalled outbox", () => {
+  const lane = (laneId: string, isStalled = true): HealthSignal => ({ kind: "outbox", of: "main/orders", laneId, isStalled });
+
+  it("keeps its alert on until its next retry is overdue, and causes no survey", ({ expect }) => {
+    const { count, note, alarms, evaluate } = hub();
+    count(0, { "failure:outbox_stalled": 1 }, "bloom-sstable.send");
+    note(0, lane("a"));
+    expect(evaluate(1).survey).toBeNull();
+    expect([1, 200, 1_019, 1_020].map(alarms)).toEqual([...Array(3).fill(["outbox_stalled"]), []]);
+  });
+
+  it("ends its alert once every lane has sent again", ({ expect }) => {
+    const { note, alarms } = hub();
+    note(0, lane("a"), lane("b"));
+    note(200, lane("a", false));
+    expect(alarms(200)).toEqual(["outbox_stalled"]);
+    note(201, lane("b", false));
+    expect(alarms(201)).toEqual([]);
+  });
+
+  it("keeps its alert on although the hub had no room for it", ({ expect }) => {
+    const { note, alarms } = hub();
+    const others = Array.from({ length: 100 }, (_, at) => `${at}`);
+    note(0, ...others.map((id) => lane(id)), lane("last"));
+    note(200, ...others.map((id) => lane(id, false)));
+    expect([alarms(900), alarms(1_020)]).toEqual([["outbox_stalled"], []]);
+  });
+});
+
 describe("failures", () => {
   it("with a persistent cause raise an alert immediately, for two minutes", ({ expect }) => {
     const { count, alarms } = hub();

@@ -43,6 +43,7 @@ import {
   takePossiblyStalledTopics,
   takeUnverifiedTopics,
 } from "./stalled-groups.ts";
+import { noteOutbox, type StalledLanes, withStalledOutboxes } from "./stalled-outboxes.ts";
 
 const STATS_INTERVAL_MS = 5 * 60_000;
 /** Less than a minute, so that a health check that runs every minute reads the marker each time. */
@@ -67,6 +68,7 @@ const SERVICE_PREFIX = "service.";
 
 interface State extends TrackedTopics {
   readonly streaks: Streaks;
+  readonly stalledLanes: StalledLanes;
   readonly watched: WatchedGroups;
   readonly gauges: Map<string, readonly Gauge[]>;
   /** The patterns, topics and stores that were used since their last stats request, oldest first. */
@@ -99,6 +101,7 @@ export class HealthState {
       isEmptied: false,
       ...stored,
       streaks: new Map(stored.streaks),
+      stalledLanes: new Map(stored.stalledLanes),
       groups: new TenantMap(stored.groups),
       lastDue: new TenantMap(stored.lastDue),
       watched: new TenantMap(stored.watched),
@@ -113,6 +116,7 @@ export class HealthState {
     const { streaks, groups, lastDue, watched, gauges, patterns, topics, stores } = this.#state;
     const maps = {
       streaks: [...streaks],
+      stalledLanes: [...this.#state.stalledLanes],
       groups: [...groups],
       lastDue: [...lastDue],
       watched: [...watched],
@@ -133,6 +137,10 @@ export class HealthState {
       state.isUsedSinceMarker = true;
     }
     for (const signal of signs) {
+      if (signal.kind === "outbox") {
+        noteOutbox(state.stalledLanes, signal, nowMs);
+        continue;
+      }
       this.#apply(signal, nowMs);
       const usedResources = signal.kind === "store" ? state.stores : state.topics;
       const isUse = !isIdleSignal(signal);
@@ -153,7 +161,7 @@ export class HealthState {
     const survey = dueStatsRequest ?? this.#statsRequestForSuspects(nowMs);
     const { deadLetters, isBehind } = listWatched(state.watched, nowMs);
     return {
-      failing: listFailing(state.streaks, nowMs),
+      failing: withStalledOutboxes(listFailing(state.streaks, nowMs), state.stalledLanes, nowMs),
       stopped,
       isEmptied,
       gauges: showsGauges ? [...state.gauges.values(), listPauseGauges(state.groups)].flat() : [],

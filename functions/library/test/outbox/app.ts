@@ -280,6 +280,7 @@ const controls = (env: Env) => ({
   },
   takeEvents: () => world.events.splice(0),
   takeLog: () => world.log.splice(0),
+  takeSignals: () => depsFor(env, { deadlineMs: 1, waitUntil() {} }).isolate.metrics.drainSigns(),
   takeMetrics: () =>
     JSON.stringify(depsFor(env, { deadlineMs: 1, waitUntil() {} }).isolate.metrics.drain()),
 });
