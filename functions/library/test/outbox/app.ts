@@ -235,6 +235,10 @@ const controls = (env: Env) => ({
   pass(ms: number) {
     alarms.aheadMs += ms;
   },
+  stopClock(isStopped: boolean) {
+    const nowMs = Date.now();
+    Date.now = isStopped ? () => nowMs : alarms.now;
+  },
   alarm: (name: string) => alarms.get(name),
   holdAlarms(isHolding: boolean) {
     world.isHoldingAlarms = isHolding;
