@@ -55,6 +55,8 @@ const world = {
   sendFaults: new Map<string, SendFault>(),
   /** How many of the next requests to Redis are rejected, or lose their response. */
   redis: { rejects: 0, loses: 0 },
+  /** The latest request to Redis that carried a lane's send. */
+  lastSend: {},
   /** What each call and alarm of a store has used. */
   events: [] as ReturnType<typeof newEvent>[],
   log: [] as string[],
@@ -81,6 +83,8 @@ const realFetch = globalThis.fetch;
 Object.assign(globalThis, {
   async fetch(to: string, init?: RequestInit) {
     currentEvent().redis += 1;
+    if (String(init?.body).includes("turn:"))
+      world.lastSend = { url: to, headers: [...new Headers(init?.headers)], body: init?.body };
     if (world.redis.rejects-- > 0) return await realFetch(to, { ...init, headers: {} });
     const response = await realFetch(to, init);
     // A probe that succeeds keeps the retries going, which takes the most requests.
@@ -278,6 +282,7 @@ const controls = (env: Env) => ({
     else world.sendFaults.set(topic, fault);
   },
   failRedis: (faults: object) => Object.assign(world.redis, { rejects: 0, loses: 0 }, faults),
+  lastSend: () => world.lastSend,
   setSender(isRegistered: boolean) {
     if (isRegistered) registeredSender.sender = faultySender;
     else delete registeredSender.sender;

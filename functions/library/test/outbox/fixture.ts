@@ -129,6 +129,7 @@ export async function startApp({ redis, hasMonitor = true, hasBucket, owner, fol
       kv,
       db,
       path,
+      instance,
       ring,
       /** Writes the key `row` and sends the messages. */
       async send(send: readonly BatchMessage[]) {
