@@ -10,6 +10,10 @@ const TENANTS = ["main", "acme"];
 const KEYS = ["a", "b"];
 const CRASH_POINTS = ["before-commit", "after-commit", "on-disk"] as const;
 const FULL_LENGTH = 6;
+/** With their plain and delayed messages, these are more sends than one alarm can make. */
+const TOPIC_COUNT = 6;
+/** Every delayed message is overdue when it leaves, which gives it the best chance to overtake. */
+const OVERDUE_AT_MS = Date.now();
 const POLL = "POST /line-streams/topics/{topic}/groups/{group}/poll";
 const ACK = "POST /line-streams/topics/{topic}/groups/{group}/ack";
 
@@ -22,7 +26,10 @@ interface Payload {
   /** The tenant, topic, store and key, within which the order is guaranteed. */
   readonly line: string;
   readonly number: number;
+  readonly isDelayed: boolean;
 }
+
+type Lines = Record<string, Payload[]>;
 
 type Store = { readonly tenant: string } & ReturnType<typeof app.openStore>;
 
@@ -40,11 +47,11 @@ function losingFirstResponse({ tenant, path }: Store): Store["db"] {
 }
 
 class History {
-  readonly expected: Record<string, number[]> = {};
-  readonly received: Record<string, number[]> = {};
+  readonly expected: Lines = {};
+  readonly received: Lines = {};
   readonly #random: () => number;
   readonly #fullTopic = uniqueName("full");
-  readonly #topics = [uniqueName(), uniqueName(), this.#fullTopic];
+  readonly #topics = [...numbers(TOPIC_COUNT - 1).map(() => uniqueName()), this.#fullTopic];
   readonly #stores = [...TENANTS, "main"].map((tenant) => ({
     tenant,
     ...app.openStore("store", tenant),
@@ -94,6 +101,7 @@ class History {
         await app.settle();
         for (const each of this.#topics) await app.control("failSends", each, null);
       },
+      () => this.#outage(store),
       store.crash,
       store.ring,
       () => this.#consume(store.tenant, topic),
@@ -109,9 +117,21 @@ class History {
     await app.control("failRedis", {});
   }
 
-  /** Only alarms and consumers run from here on. */
-  async finish(): Promise<void> {
+  /** Every topic gets a backlog while Redis is down. Time passes, and the store is evicted. */
+  async #outage(store: Store): Promise<void> {
+    await app.control("failRedis", { rejects: 1e9 });
+    await this.#batch(store, store.db, this.#newBatch(store, uniqueName(), 8 * TOPIC_COUNT));
+    await app.settle();
+    await app.control("pass", this.#pick([10_000, 1_800_000]));
+    await store.ring();
+    await store.crash();
+    await app.control("failRedis", {});
+  }
+
+  /** After a last outage, only alarms and consumers run. Returns how many messages each store still has. */
+  async finish(): Promise<unknown[]> {
     for (const topic of this.#topics) await app.control("failSends", topic, null);
+    for (const store of this.#stores) await this.#outage(store);
     for (let rounds = 0, isBusy = true; isBusy && rounds < 200; rounds += 1) {
       isBusy = false;
       for (const store of this.#stores) isBusy = (await store.ring()) || isBusy;
@@ -119,6 +139,8 @@ class History {
     }
     for (const tenant of TENANTS)
       for (const topic of this.#topics) await this.#consume(tenant, topic);
+    const counts = this.#stores.map((store) => store.sql("SELECT count(*) FROM outbox"));
+    return (await Promise.all(counts)).flat(2);
   }
 
   /** Batches that share a commit. They compete for two keys, so that some are rejected. */
@@ -135,12 +157,17 @@ class History {
     for (const { batch } of applied.sort((a, b) => a.version - b.version)) this.#expect(batch);
   }
 
-  #newBatch({ tenant, path }: Store, rowKey = `key-${this.#pick(numbers(12))}`) {
-    const send = numbers(this.#pick([1, 3, 6])).map(() => {
+  #newBatch(
+    { tenant, path }: Store,
+    rowKey = `key-${this.#pick(numbers(12))}`,
+    count = this.#pick([1, 3, 6]),
+  ) {
+    const send = numbers(count).map(() => {
       const [topic, key] = [this.#pick(this.#topics), this.#pick(KEYS)];
       this.#number += 1;
-      const payload = { line: `${tenant} ${topic} ${path.store} ${key}`, number: this.#number };
-      return { topic, key, payload };
+      const [line, isDelayed] = [`${tenant} ${topic} ${path.store} ${key}`, this.#random() < 0.3];
+      const payload = { line, number: this.#number, isDelayed };
+      return { topic, key, payload, ...(isDelayed && { deliverAt: OVERDUE_AT_MS }) };
     });
     const ttlMs = this.#pick([undefined, 1_000, 600_000]);
     const operations = [{ put: { key: rowKey, value: 1, ttlMs, ifAbsent: true } }];
@@ -151,8 +178,8 @@ class History {
     for (const { payload } of send) add(this.expected, payload.line, payload);
   }
 
-  async #batch(store: Store, db = store.db): Promise<void> {
-    const { operations, ...options } = this.#newBatch(store);
+  async #batch(store: Store, db = store.db, batch = this.#newBatch(store)): Promise<void> {
+    const { operations, ...options } = batch;
     const run = () => db.batch(operations, options);
     try {
       await run();
@@ -190,8 +217,34 @@ class History {
   }
 }
 
-function add(lines: Record<string, number[]>, line: string, { number }: Payload): void {
-  lines[line] = [...(lines[line] ?? []), number];
+function add(lines: Lines, line: string, payload: Payload): void {
+  lines[line] = [...(lines[line] ?? []), payload];
+}
+
+/** A plain message may overtake a delayed one, so each kind has its own order. */
+function byKind(lines: Lines) {
+  const numbersOf = (payloads: Payload[], isDelayed: boolean) =>
+    payloads.filter((payload) => payload.isDelayed === isDelayed).map(({ number }) => number);
+  return Object.fromEntries(
+    Object.entries(lines).map(([line, payloads]) => [
+      line,
+      { plain: numbersOf(payloads, false), delayed: numbersOf(payloads, true) },
+    ]),
+  );
+}
+
+/** Lists the messages that were committed before a delayed one, but received after it. */
+function findOvertaken({ expected, received }: History) {
+  return Object.entries(expected).flatMap(([line, committed]) => {
+    const placeOf = (payload: Payload) =>
+      received[line]?.findIndex(({ number }) => number === payload.number) ?? -1;
+    return committed.flatMap((later, at) =>
+      committed
+        .slice(0, at)
+        .filter((earlier) => later.isDelayed && placeOf(earlier) > placeOf(later))
+        .map((earlier) => `${later.number} overtook ${earlier.number}`),
+    );
+  });
 }
 
 describe("a history of sending batches and faults", () => {
@@ -204,9 +257,11 @@ describe("a history of sending batches and faults", () => {
       await history.batchTogether();
       expect(await app.control("mixedCommits")).toBeGreaterThan(mixedCommits);
       for (const _ of numbers(STEPS)) await history.step();
-      await history.finish();
-      expect(Object.values(history.expected).flat().length).toBeGreaterThan(20);
-      expect(history.received).toEqual(history.expected);
+      expect(await history.finish(), "unsent messages").toEqual([0, 0, 0]);
+      const committed = Object.values(history.expected).flat();
+      expect(committed.filter(({ isDelayed }) => isDelayed).length).toBeGreaterThan(20);
+      expect(byKind(history.received)).toEqual(byKind(history.expected));
+      expect(findOvertaken(history)).toEqual([]);
     },
   );
 });
