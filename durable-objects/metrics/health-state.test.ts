@@ -37,7 +37,12 @@ const failed = (count: number, { of }: { readonly of: number }, cause = "redis_u
 const FINE = { "status:200": 10, requests: 10 };
 
 describe("a stalled outbox", () => {
-  const lane = (laneId: string, isStalled = true): HealthSignal => ({ kind: "outbox", of: "main/orders", laneId, isStalled });
+  const lane = (laneId: string, isStalled = true): HealthSignal => ({
+    kind: "outbox",
+    of: "main/orders",
+    laneId,
+    isStalled,
+  });
 
   it("keeps its alert on until its next retry is overdue, and causes no survey", ({ expect }) => {
     const { count, note, alarms, evaluate } = hub();
