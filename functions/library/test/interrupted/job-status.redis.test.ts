@@ -26,8 +26,8 @@ async function start(): Promise<RunningRecipe> {
   const app = await startRecipe();
   app.now = Date.now();
   app.respond = (url) => {
-    if (url.endsWith("/broken")) return new Response("password=secret", { status: 400 });
-    return Response.json(url.endsWith("/empty") ? NO_DATA : done(app.received.length));
+    if (url.includes("/broken")) return new Response("password=secret", { status: 400 });
+    return Response.json(url.includes("/empty") ? NO_DATA : done(app.received.length));
   };
   return app;
 }
@@ -66,7 +66,8 @@ it("finishes every job for good, through ten kills under load and a late redeliv
     await Promise.all(accepted.map(watch));
     await app.crashAfter(`${steps[kill % steps.length]}`, () =>
       Promise.all([
-        ...users.map(async (user) => accepted.push(await request(app, user))),
+        // New users, because a message that `perKey` has set aside waits a minute after a crash.
+        ...users.map(async (user) => accepted.push(await request(app, `${user}-${kill}`))),
         ...accepted.map(watch),
       ]),
     );
@@ -91,7 +92,7 @@ it("finishes every job for good, through ten kills under load and a late redeliv
     outcomes.set(job.id, await poll(app, job));
     // Crashes can use up a healthy job's deliveries, and make it miss `onDeadLetter`.
     expect([
-      ...(job.userId === "empty" ? [NO_DATA] : resultsOf(job)),
+      ...(job.userId.startsWith("empty") ? [NO_DATA] : resultsOf(job)),
       ...(dead.includes(job.id) ? [GAVE_UP, TOO_LONG] : []),
     ]).toContainEqual(outcomes.get(job.id));
     expect(await poll(app, { ...job, userId: "eve" })).toEqual({ state: "HTTP 404" });
