@@ -20,7 +20,7 @@ const GENERATED = join(ROOT, ".local", "api-pages");
 /** The heading of a method that is shown as optional, or without a signature. */
 const INCOMPLETE_METHOD = /^#+ (\w+\.\w+)\(\)(?:\?$|$(?!\n\n> ))/gm;
 /** Users implement these, so their methods really are optional. */
-const CALLBACKS = /^(?:HandlerOptions|WorkerHandlers)\./;
+const CALLBACKS = /^(?:HandlerOptions|BatchHandlerOptions|WorkerHandlers)\./;
 
 const { options } = readCommandLine({
   usage: "npm run docs:api",

@@ -1,0 +1,98 @@
+/** Runs `handleAll` through a seeded mix of bad messages, outages, timeouts and evictions, on the Free plan. */
+import { afterEach, beforeEach, it, vi } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
+import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
+import { PermanentError } from "../../consumers/index.ts";
+import { createBatchedTopic, limitSubrequests, numbered } from "./batch-fixture.ts";
+import { until } from "./fixture.ts";
+
+const COUNT = 96;
+const DEFECTS = ["throws", "throws", "permanent", "fails", "hangs", "crashes"] as const;
+/** The faults of the destination and the platform. An outage lasts for several calls. */
+const FAULTS = ["outage", "timeout", "eviction", "greed"] as const;
+
+beforeEach(() => void [spyOnLog("warn"), spyOnLog("error")]);
+afterEach(() => void vi.restoreAllMocks());
+
+it.for([
+  { seed: 1, maxDeliveries: 1 },
+  { seed: 2, maxDeliveries: 2 },
+  { seed: 3, maxDeliveries: 3 },
+])(
+  "handles every good message, and dead-letters only the bad ones: %j",
+  { tags: ["race"], timeout: 120_000 },
+  async ({ seed, maxDeliveries }, { expect }) => {
+    const random = seededRandom(seed);
+    const pick = (count: number) => Math.floor(random() * count);
+    const defects = new Map(DEFECTS.map((defect, at) => [at * 16 + pick(16), defect]));
+    // Each fault strikes once at the start, and then at random.
+    const firstFaults = [...FAULTS];
+    const laterFaults = [...FAULTS, ...FAULTS];
+    function nextFault() {
+      const faults = firstFaults.length > 0 ? firstFaults : random() < 0.2 ? laterFaults : [];
+      return faults.splice(pick(faults.length), 1)[0];
+    }
+    const reached = new Set<string>();
+    const stored = new Set<unknown>();
+    const dead = new Set<unknown>();
+    let outageCalls = 0;
+    let hasCrashed = false;
+
+    function crash() {
+      hasCrashed = true;
+      plan.state?.abort();
+    }
+    const hang = () => new Promise(() => {});
+
+    const { topic, object, calls, restart, drained, deadPayloads } = createBatchedTopic({
+      maxDeliveries,
+      batchSize: 25,
+      timeoutMs: 20,
+      onDeadLetter: ({ payload }) => dead.add(payload),
+      // It awaits nothing, so a stalled machine adds no timeout.
+      handleAll(messages) {
+        const isLast = messages.some(({ deliveries }) => deliveries === maxDeliveries);
+        if (isLast && messages.length > 1) reached.add("a last delivery in company");
+        // A fault in a message's very last call cannot be told from a defect.
+        const isSpared = isLast && messages.length === 1;
+        const fault = isSpared ? undefined : nextFault();
+        if (fault) reached.add(fault);
+        if (fault === "outage") outageCalls = 2 + pick(6);
+        if (isSpared) outageCalls = 0;
+        plan.spend(fault === "greed" ? 51 : 1 + pick(6));
+        if (fault === "eviction") return crash();
+        if (fault === "timeout") return hang();
+        outageCalls -= 1;
+        if (outageCalls >= 0) throw new Error("The destination is down");
+        for (const { payload, fail } of messages) {
+          const defect = defects.get(Number(payload));
+          if (defect) reached.add(defect);
+          if (defect === "throws") throw new Error("Bad row");
+          if (defect === "permanent") throw new PermanentError("Bad row");
+          if (defect === "hangs") return hang();
+          if (defect === "crashes") return crash();
+          if (defect === "fails") fail(new Error("Bad row"));
+        }
+        for (const { payload } of messages) if (!defects.has(Number(payload))) stored.add(payload);
+      },
+    });
+    const plan = limitSubrequests(object());
+    await topic.sendAll(numbered(COUNT));
+    const isDone = () => new Set([...stored, ...dead]).size === COUNT;
+    while (!isDone() || hasCrashed) {
+      const callCount = calls.length;
+      await until(() => hasCrashed || isDone() || calls.length > callCount);
+      if (!hasCrashed) continue;
+      hasCrashed = false;
+      plan.sent = -Infinity;
+      await restart();
+    }
+    plan.end();
+    await drained();
+
+    expect(await deadPayloads()).toEqual([...defects.keys()]);
+    expect(stored.size).toBe(COUNT - defects.size);
+    expect(reached).toEqual(new Set([...DEFECTS, ...FAULTS, "a last delivery in company"]));
+    expect(plan.rejected).toBeGreaterThan(0);
+  },
+);
