@@ -29,7 +29,7 @@ export function monitoring(options?: MountOptions): Hono {
   monitoringHook.tell = recordOutcome;
   const routes = monitoringRoutes({ isService: false });
   const paths = routes.map(({ path }) => path);
-  return createMountableApp(toHono(routes), options, paths);
+  return createMountableApp(toHono(routes), options, { paths });
 }
 
 /**

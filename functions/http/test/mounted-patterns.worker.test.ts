@@ -1,0 +1,102 @@
+/** Which keys may send to a topic through a store's batch, for each way to mount the two patterns. */
+import { createExecutionContext, waitOnExecutionContext } from "cloudflare:test";
+import { env } from "cloudflare:workers";
+import { sha256 } from "@noble/hashes/sha2.js";
+import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
+import { Hono } from "hono";
+import { expect, it } from "vitest";
+import { createApp } from "../../app.ts";
+import { bloomSstable } from "../../bloom-sstable/index.ts";
+import { patterns } from "../../library/patterns.ts";
+import { consumers } from "../../line-streams/consumers/index.ts";
+import { lineStreams } from "../../line-streams/index.ts";
+import { createDepsFor } from "../../runtime/deps.ts";
+import { tooling, type WorkerHandlers, withTooling } from "../../tooling/index.ts";
+
+type App = Required<WorkerHandlers>;
+
+const KEYS = {
+  ordinary: ["read", "write"],
+  operator: ["read", "write", "admin", "operator"],
+  store: ["bloom-sstable:write"],
+  named: ["bloom-sstable:write", "line-streams:write"],
+};
+const bindings = {
+  ...env,
+  API_KEYS: JSON.stringify(
+    Object.entries(KEYS).map(([id, scopes]) => {
+      return { id, sha256: bytesToHex(sha256(utf8ToBytes(id))), tenant: "main", scopes };
+    }),
+  ),
+};
+const OPEN = ["ordinary", "operator", "named"];
+const CLOSED = ["named"];
+
+consumers({});
+
+async function post(app: App, path: string, key: string, body: object) {
+  const headers = {
+    Authorization: `Bearer ${key}`,
+    "Content-Type": "application/json",
+    "Kv-Deadline-Ms": "10000",
+  };
+  const init = { method: "POST", headers, body: JSON.stringify(body) };
+  const context = createExecutionContext();
+  const response = await app.fetch(new Request(`http://app${path}`, init), bindings, context);
+  const { code = "ok" } = await response.json<{ code?: string }>();
+  await waitOnExecutionContext(context);
+  return code;
+}
+
+/** Returns the keys that can send. The batches of the others must be rejected as a whole. */
+async function senders(app: App, prefix = ""): Promise<string[]> {
+  const [name, allowed] = [crypto.randomUUID(), [] as string[]];
+  for (const key of Object.keys(KEYS)) {
+    const code = await post(app, `${prefix}/bloom-sstable/stores/${name}/batch`, key, {
+      operations: [{ put: { key, value: 1 } }],
+      send: [{ topic: name, payload: key }],
+    });
+    const written = await patterns(bindings, { deadlineMs: 50_000 }).store(name).get(key);
+    expect([code, written]).toEqual(code === "ok" ? ["ok", 1] : ["missing_scope", null]);
+    if (code === "ok") allowed.push(key);
+  }
+  return allowed;
+}
+
+const storeApp = () => new Hono().route("/bloom-sstable", bloomSstable());
+const topicsApp = () => new Hono().route("/line-streams", lineStreams());
+
+it.for<[string, () => App, string[], string?]>([
+  ["the service", () => createApp(createDepsFor()), OPEN],
+  ["a store alone", storeApp, CLOSED],
+  ["a store before the topics", () => storeApp().route("/", topicsApp()), OPEN],
+  ["a store after the topics", () => topicsApp().route("/", storeApp()), OPEN],
+  [
+    "a store beside topics that take no keys",
+    () => storeApp().route("/line-streams", lineStreams({ caller: () => null })),
+    CLOSED,
+  ],
+  ["tooling without the topics", () => tooling({ patterns: [bloomSstable] }), CLOSED],
+  ["tooling with the topics", () => tooling({ patterns: [bloomSstable, lineStreams] }), OPEN],
+  [
+    "a store beside tooling that has served no request",
+    () => withTooling({ fetch: storeApp().fetch }, { patterns: [lineStreams] }),
+    OPEN,
+  ],
+  [
+    "tooling that is built on its first request, beside the topics",
+    () => withTooling({ fetch: topicsApp().fetch }, { patterns: [bloomSstable] }),
+    OPEN,
+    "/_kv",
+  ],
+])("decides who may send through %s", async ([, createWorker, expected, prefix]) => {
+  expect(await senders(createWorker(), prefix)).toEqual(expected);
+});
+
+it("decides the same before and after another request has mounted the topics", async () => {
+  const early = storeApp();
+  expect(await senders(early)).toEqual(CLOSED);
+  const path = `/line-streams/topics/${crypto.randomUUID()}/messages`;
+  expect(await post(topicsApp(), path, "ordinary", { payload: 1 })).toBe("ok");
+  expect([await senders(early), await senders(storeApp())]).toEqual([CLOSED, CLOSED]);
+});
