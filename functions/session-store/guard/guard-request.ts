@@ -5,82 +5,85 @@
 import type { HonoRequest } from "hono";
 import { claimedTenants } from "../cookie.ts";
 import { isAdmitted } from "../http/domain-cookie.ts";
+import { admitNobody, marksFor, vouchedTenant, vouchFor } from "./guard-header.ts";
 import {
-  GUARD_HEADER,
   type GuardedTenant,
   inheritedTenant,
+  suspectedTenants,
   withGuardedTenant,
 } from "./guarded-tenants.ts";
-
-/** Stands for null in the header. It is not a valid name, so it admits nobody. */
-const NO_TENANT = "(none)";
-
-/** Up to this size, the original's body stays readable. A copy takes over any other, so that no upload is buffered. */
-const SHARED_BODY_BYTES_MAX = 1024 * 1024;
-
-const toHeaderValue = (tenant: GuardedTenant) => tenant ?? NO_TENANT;
+import { hasKnownLength } from "./lookalikes.ts";
 
 /**
- * Runs `serve` behind the guard. A request that has another tenant's cookie, or names another tenant in the header, is
+ * Up to this size, the original and the copy can each read the body. Any other is a stream that they share, because
+ * whatever one of them reads would be held for the other.
+ */
+const CLONED_BODY_BYTES_MAX = 1024 * 1024;
+
+/**
+ * Runs `serve` behind the guard. A request that has another tenant's cookie, or any sign of another tenant's guard, is
  * first replaced with a copy that names this one. No other request has anything to hide, so none is copied.
  *
  * @param tenants the guard's own, and the one that it would have inherited
  */
 export async function guardRequest(
   req: HonoRequest,
-  { own, outer }: Readonly<Record<"own" | "outer", GuardedTenant>>,
+  { own, outer }: { readonly own: string | null; readonly outer: GuardedTenant },
   serve: () => Promise<unknown>,
 ): Promise<void> {
-  const original = req.raw.headers;
-  const inherited = inheritedTenant(original);
+  const original = req.raw;
+  const inherited = inheritedTenant(original.headers);
+  const vouched = vouchedTenant(original);
+  const isOther = (tenant: GuardedTenant) => tenant !== undefined && tenant !== own;
+  const isDisputed = [inherited, vouched].some(isOther);
+  const isInDoubt = suspectedTenants(original).some(isOther);
   const guard = { app: req, tenant: own };
-  // The original must go on hiding a cookie that only this guard admits.
-  const isHiddenOutside = inherited !== own && hasForeignCookie(original, inherited);
-  if (!isHiddenOutside && !needsHeader(original, own)) {
+  const needsHeader = vouched === undefined && hasForeignCookie(original.headers, own);
+  if (!isDisputed && !isInDoubt && !needsHeader) {
     await withGuardedTenant(original, guard, serve);
     return;
   }
-  req.raw = await copyWithHeader(req.raw, toHeaderValue(own));
-  const serveCopy = () => withGuardedTenant(req.raw.headers, guard, serve);
+  const copy = await copyRequest(original, marksFor(original, own));
+  const endVouching = vouchFor(copy);
+  req.raw = copy;
   try {
     // The app may still hold the original. If that has a guard, other apps may be serving it too, so this one joins that
     // guard instead of replacing it.
     const app = inherited === undefined ? req : {};
-    await withGuardedTenant(original, { app, tenant: own }, serveCopy);
+    await withGuardedTenant(original, { app, tenant: own }, () =>
+      withGuardedTenant(copy, guard, serve),
+    );
   } finally {
+    endVouching();
     // The header stays, for work that outlasts the route, such as a streamed response. Earlier middleware gets the same
     // request back, so if that belongs to another tenant, neither of the two is admitted.
-    const isDisputed = (outer !== undefined && outer !== own) || original.has(GUARD_HEADER);
-    if (isDisputed && req.raw.headers.has(GUARD_HEADER))
-      req.raw.headers.set(GUARD_HEADER, NO_TENANT);
+    const isCertain = isDisputed || isOther(outer);
+    if (isCertain || isInDoubt) admitNobody(req.raw, { isCertain });
   }
 }
 
-function needsHeader(headers: Headers, tenant: GuardedTenant): boolean {
-  const named = headers.get(GUARD_HEADER);
-  return named === null ? hasForeignCookie(headers, tenant) : named !== toHeaderValue(tenant);
-}
-
-function hasForeignCookie(headers: Headers, tenant: GuardedTenant): boolean {
-  if (tenant === undefined) return false;
+function hasForeignCookie(headers: Headers, tenant: string | null): boolean {
   const claimed = claimedTenants(headers.get("Cookie") ?? "");
   return claimed.some((stored) => !isAdmitted({ tenant: stored }, tenant));
 }
 
-/** The headers of an incoming request are immutable, so adding one takes a copy. */
-async function copyWithHeader(request: Request, value: string): Promise<Request> {
-  const headers = new Headers(request.headers);
-  headers.set(GUARD_HEADER, value);
+/**
+ * The headers of an incoming request are immutable, so adding one takes a copy. It is built from parts, because
+ * `new Request` rejects the `Proxy` that Next.js passes. Nothing is read from the body.
+ */
+async function copyRequest(request: Request, marks: RequestInit): Promise<Request> {
+  const { url, method, headers, redirect, signal } = request;
+  // Node.js requires `duplex` with a stream.
+  const init = { method, redirect, signal, duplex: "half", ...marks };
   // A GET can arrive with a body, but cannot be given one.
-  const takesBody = !["GET", "HEAD"].includes(request.method);
+  if (["GET", "HEAD"].includes(method)) return new Request(url, init);
   if (request.bodyUsed || request.body?.locked) {
     // A used body cannot be copied. The copy's is used up too, so that readers turn to Hono's cache, as they did before.
-    const copy = new Request(request, { headers, body: takesBody ? "" : null });
+    const copy = new Request(url, { ...init, body: new Uint8Array() });
     await copy.arrayBuffer();
     return copy;
   }
-  const bytes = Number(headers.get("Content-Length"));
-  const isSmall = takesBody && bytes > 0 && bytes <= SHARED_BODY_BYTES_MAX;
-  if (!isSmall) return new Request(request, { headers });
-  return new Request(request, { headers, body: await request.clone().arrayBuffer() });
+  const isSmall =
+    hasKnownLength(headers) && Number(headers.get("Content-Length")) <= CLONED_BODY_BYTES_MAX;
+  return new Request(url, { ...init, body: (isSmall ? request.clone() : request).body });
 }

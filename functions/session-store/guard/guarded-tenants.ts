@@ -5,19 +5,27 @@
  *
  * 1. **An inner app gets the same request,** as through `app.fetch(c.req.raw)`. It finds the tenant under the request's
  *    `Headers` object, and its sign-ins inherit it.
- * 2. **It gets a copy,** as through `mount()`, `bodyLimit` or a service binding. If there is a session to hide,
- *    `session()` names the tenant in a header (`guard-request.ts`). A visitor can send the header too, so it never
- *    chooses the tenant of a sign-in, which then joins `main` (`hidden-sign-in.ts`).
- * 3. **Several apps guard one request at once,** nested or side by side. A list of them settles who is admitted.
+ * 2. **It gets a copy,** as through `mount()` or a service binding. If there is a session to hide, `session()` first
+ *    replaces the request with one that names the tenant in a header (`guard-request.ts`).
+ * 3. **A visitor sends that header herself,** to hide her session from a check that would stop her. So the header counts
+ *    only if a guard vouches for it (`guard-header.ts`).
+ * 4. **She omits `Content-Length`,** so that `bodyLimit` makes a copy where nobody expects one. It is recognized by its
+ *    resemblance to a request that a guard is serving (`lookalikes.ts`).
+ * 5. **A sign-in gets a copy without any trace of the guard,** and joins `main`. The guard finds it in the response, and
+ *    rejects it (`hidden-sign-in.ts`).
+ * 6. **Several apps guard one request at once,** nested or side by side. A list of them settles who is admitted.
+ *
+ * What is certain hides a session. What is only suspected, in 3 and 4, can reject the request, and does nothing else.
+ * A visitor can therefore get herself rejected, but never hidden from one check and shown to the next.
  */
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
+import { namedTenant, vouchedTenant } from "./guard-header.ts";
+import { findLookalikes, type GuardedRequest, listIfCopyable } from "./lookalikes.ts";
 
 /** The only tenant whose sessions are admitted. Null admits none, and undefined admits all. */
 export type GuardedTenant = string | null | undefined;
 
-export const GUARD_HEADER = "Kv-Guarded-Tenant";
-
-type RequestHeaders = Pick<Headers, "get">;
+type RequestHeaders = GuardedRequest["headers"];
 
 interface Guard {
   /** Identifies the Hono app or the call of `withSession` that is serving the request. */
@@ -38,35 +46,47 @@ const activeGuards = /* @__PURE__ */ isolateWide(
 );
 
 /** Returns the tenant of the guard that is serving this very request. */
-export function inheritedTenant(headers: RequestHeaders | undefined): GuardedTenant {
-  return headers && guardedTenants.get(headers);
+export function inheritedTenant(headers: RequestHeaders): GuardedTenant {
+  return guardedTenants.get(headers);
 }
 
-/** Returns the tenant whose sessions a request may use: its own or inherited `tenant`, or else the one in the header. */
-export function admittedTenant(request: {
+/** Returns the tenant whose sessions a check may use: its own or inherited `tenant`, or else that of a vouched header. */
+export function admittedTenant(check: {
   readonly tenant?: GuardedTenant;
-  readonly req: { header(name: string): string | undefined };
+  readonly request: GuardedRequest;
 }): GuardedTenant {
-  return request.tenant === undefined ? request.req.header(GUARD_HEADER) : request.tenant;
+  return check.tenant === undefined ? vouchedTenant(check.request) : check.tenant;
 }
 
-/** Lets whatever gets these headers inherit the guard's tenant, until `serve` ends. */
+/** Returns the tenants of the guards that may be in front of this request, although nothing proves it. */
+export function suspectedTenants(request: GuardedRequest): (string | null)[] {
+  const named = namedTenant(request.headers);
+  const isUnproven = named !== undefined && vouchedTenant(request) === undefined;
+  const lookalikes = findLookalikes(request, activeGuards.get(request.headers));
+  return isUnproven ? [named, ...lookalikes] : lookalikes;
+}
+
+/** Lets whatever gets this request inherit the guard's tenant, until `serve` ends. */
 export async function withGuardedTenant<Result>(
-  headers: RequestHeaders,
+  request: GuardedRequest,
   { app, tenant }: Guard,
   serve: () => Result | Promise<Result>,
 ): Promise<Result> {
   if (tenant === undefined) return await serve();
+  const { headers } = request;
+  const vouched = vouchedTenant(request);
   const guard = { app, tenant };
   const guards = activeGuards.get(headers) ?? [{ tenant: guardedTenants.get(headers) }];
   guards.push(guard);
   activeGuards.set(headers, guards);
-  guardedTenants.set(headers, agreedTenant(headers, guards));
+  guardedTenants.set(headers, agreedTenant(guards, vouched));
+  const unlist = listIfCopyable(request, { tenant, owner: guards });
   try {
     return await serve();
   } finally {
+    unlist?.();
     guards.splice(guards.indexOf(guard), 1);
-    guardedTenants.set(headers, agreedTenant(headers, guards));
+    guardedTenants.set(headers, agreedTenant(guards, vouched));
     if (guards.length === 1) activeGuards.delete(headers);
   }
 }
@@ -75,10 +95,10 @@ export async function withGuardedTenant<Result>(
  * Within one app, the innermost guard decides. Other apps may be nested or run side by side, and there is no telling
  * which of them passes the request on. So nobody is admitted while they disagree with each other, or with the header.
  */
-function agreedTenant(headers: RequestHeaders, guards: readonly Guard[]): GuardedTenant {
+function agreedTenant(guards: readonly Guard[], vouched: GuardedTenant): GuardedTenant {
   const innermost = new Map(guards.map(({ app, tenant }) => [app, tenant]));
   const tenants = [...innermost.values()].filter((tenant) => tenant !== undefined);
   if (tenants.length === 0) return undefined;
-  const expected = headers.get(GUARD_HEADER) ?? tenants[0];
+  const expected = vouched === undefined ? tenants[0] : vouched;
   return tenants.every((tenant) => tenant === expected) ? expected : null;
 }

@@ -1,42 +1,68 @@
 /**
  * @module
- * Detects a sign-in that has joined `main` for lack of a tenant, behind a guard that hides that tenant's sessions. Its
- * user would be sent back to the sign-in page forever.
+ * Rejects a sign-in that names no tenant and cannot inherit that of its guard. It would join `main`, where an app keeps
+ * its staff.
  *
- * Such a sign-in got a copy of the request, and usually cannot tell that there is a guard. So it leaves its session's
- * ID here, and the guard looks for that ID in the response.
+ * Usually the sign-in can tell that there is a guard. Behind a copy without any trace of it, the sign-in leaves its
+ * session's ID here, and the guard looks for that ID in the response.
  */
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
+import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
+import type { SessionAccess } from "../context.ts";
+import { claimedPublicId, decodeForwarded, verifyCookie } from "../cookie.ts";
+import { REJECTIONS, rejectionError } from "../http/middleware-problems.ts";
+import { parseSetCookie } from "../middleware/cookie-store.ts";
 import type { Exchange } from "../middleware/exchange.ts";
-import { admittedTenant, type GuardedTenant } from "./guarded-tenants.ts";
+import { rejectAfterRoute } from "../middleware/rejections.ts";
+import { catchStoreFailure } from "../middleware/request-session.ts";
+import { endSessions } from "../revoke.ts";
+import { admittedTenant } from "./guarded-tenants.ts";
 
-/** One ID is enough for one warning: of several concurrent sign-ins, the last is found. */
-const latest = /* @__PURE__ */ isolateWide(
-  "sign-in-without-tenant@1",
-  (): { publicId: string | null } => ({ publicId: null }),
+/** Far more sign-ins than an isolate completes while one response is on its way to the guard. */
+const SIGN_INS_MAX = 10_000;
+
+const withoutTenant = /* @__PURE__ */ isolateWide("sign-ins-without-tenant@1", () =>
+  boundedCache<true>({ entriesMax: SIGN_INS_MAX, ttlMs: Number.POSITIVE_INFINITY }),
 );
 
+const logRejection = () => warnOnce(`session-store: ${REJECTIONS.bad_name.detail}`);
+
+/** @throws HTTPException 400 if a guard may expect another tenant than the one that a sign-in would join by default */
+export function checkDefaultTenant(exchange: Exchange, tenant: string): void {
+  const expected = [admittedTenant(exchange), ...exchange.suspected];
+  if (expected.every((guarded) => guarded === undefined || guarded === tenant)) return;
+  logRejection();
+  throw rejectionError("bad_name", "not_applied");
+}
+
 /** Call this after a sign-in that neither named nor inherited a tenant. */
-export function noteSignInWithoutTenant(exchange: Exchange, publicId: string): void {
-  latest.publicId = publicId;
-  // A guard in another Worker shows only in the header.
-  warnIfMainIsHidden(admittedTenant(exchange));
+export function noteSignInWithoutTenant(publicId: string): void {
+  withoutTenant.set(publicId, true, 0);
 }
 
 /** Call this in a guard, once it has the response. Only the innermost guard judges a sign-in. */
-export function logHiddenSignIn({ res, tenant }: Exchange): void {
-  const { publicId } = latest;
-  if (publicId === null || tenant === undefined) return;
-  if (!res.headers.get("Set-Cookie")?.includes(publicId)) return;
-  latest.publicId = null;
-  warnIfMainIsHidden(tenant);
-}
-
-function warnIfMainIsHidden(tenant: GuardedTenant): void {
-  if (tenant === undefined || tenant === MAIN_TENANT) return;
-  warnOnce(
-    'session-store: a sign-in joined the tenant "main", whose sessions an outer session() or withSession() hides, so the user stays signed out. A sign-in inherits no tenant through mount() or another copy of the request. Pass the option `tenant` to the session(), withSession or withVisitor of the inner app.',
+export async function rejectHiddenSignIn(
+  exchange: Exchange,
+  getAccess: () => SessionAccess,
+): Promise<void> {
+  if (exchange.tenant === undefined) return;
+  const setCookies = exchange.res.headers.getSetCookie();
+  const hidden = setCookies.filter((header) => withoutTenant.get(claimedPublicId(header), 0));
+  for (const header of hidden) withoutTenant.delete(claimedPublicId(header));
+  if (hidden.length === 0 || exchange.tenant === MAIN_TENANT) return;
+  logRejection();
+  rejectAfterRoute(exchange, "bad_name");
+  const { headers } = exchange.res;
+  headers.delete("Set-Cookie");
+  for (const header of setCookies)
+    if (!hidden.includes(header)) headers.append("Set-Cookie", header);
+  // A framework's cookie store may send the cookie all the same.
+  const access = getAccess();
+  const cookies = hidden.flatMap(
+    (header) => verifyCookie(decodeForwarded(parseSetCookie(header).value), access) ?? [],
   );
+  const work = { action: "ending a rejected sign-in's session", tenant: MAIN_TENANT };
+  await catchStoreFailure(work, () => endSessions(access, cookies));
 }

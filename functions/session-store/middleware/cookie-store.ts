@@ -2,7 +2,7 @@
  * @module
  * Reads and writes the session cookie through a framework's cookie store, which belongs to one request.
  */
-import { type CookieContext, cookieValues } from "../cookie.ts";
+import { type CookieContext, cookieValues, decodeForwarded } from "../cookie.ts";
 
 /** A framework's cookies for the current request, such as `event.cookies` in SvelteKit or `await cookies()` in Next.js. */
 export interface CookieStore {
@@ -59,14 +59,16 @@ export function parseSetCookie(header: string): {
 /**
  * Returns the `Cookie` header with the store's value for one cookie, which may have been set during this request.
  *
- * A store picks one of several cookies, and may accept a name that only resembles ours. Another subdomain can plant
- * either, so such a header is left to the stricter rules of `cookie.ts`.
+ * A store picks one of several cookies, may accept a name that only resembles ours, and parses leniently. Another
+ * subdomain can plant such cookies, and a visitor could write hers so that only the store finds it. So whatever came in
+ * the header is left to the stricter rules of `cookie.ts`.
  */
 export function withStoredCookie(
   header: string,
   { name, value }: { readonly name: CookieContext["name"]; readonly value: string },
 ): string {
   if (value === "") return header;
+  if (decodeForwarded(decodeForwarded(header)).includes(decodeForwarded(value))) return header;
   const pairs = header.split(";");
   const others = pairs.filter((pair) => pair.split("=")[0]?.trim() !== name);
   const count = pairs.length - others.length;
