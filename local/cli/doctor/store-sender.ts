@@ -26,6 +26,7 @@ export function checkStoreSender(
       "add this to the Worker's entry, in place of any other export of StreamMonitor, then run doctor again:",
       'import { consumers } from "edge-kv-patterns/consumers";',
       "export const StreamMonitor = consumers({});",
+      "If another Worker has the handlers, import the module that declares them instead, or nothing will wake them.",
       `To handle the messages in this Worker, see ${pagePath("docs/guides/queues.md")}`,
     ].join("\n"),
   };

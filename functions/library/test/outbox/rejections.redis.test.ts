@@ -130,7 +130,9 @@ describe("the Worker that owns the store", { tags: "exhaustive" }, () => {
     const written = await batch();
     await app.control("setSender", false);
     onTestFinished(async () => void (await app.control("setSender", true)));
-    await expect(send(app)).rejects.toMatchObject(notConfigured("does not call consumers"));
+    await expect(send(app)).rejects.toMatchObject(
+      notConfigured("does not call consumers.*If another Worker has the handlers, import"),
+    );
     expect(await batch()).toEqual(written);
   });
 
