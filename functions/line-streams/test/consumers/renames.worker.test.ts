@@ -4,6 +4,7 @@ import { env } from "cloudflare:workers";
 import { beforeEach, describe, it } from "vitest";
 import { StreamMonitor } from "../../../../durable-objects/line-streams/stream-monitor.ts";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
+import { declaredGroups } from "../../../../shared/config/consumer-groups.ts";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { patterns } from "../../../library/patterns.ts";
 import { type ConsumedMessage, consumers, type Handlers } from "../../consumers/index.ts";
@@ -25,6 +26,8 @@ const warningsOf = ({ name }: Consumed) => lines.filter((line) => line.includes(
 
 /** Replaces the topic's groups, and restarts the object of the group `g`. */
 async function deploy({ name, object }: Consumed, groups: Handlers<object>[string] = {}) {
+  // A new deployment knows nothing of the old one's groups.
+  declaredGroups.delete(name);
   consumers({ [name]: groups });
   await runInDurableObject(object(), (_, state) => state.abort()).catch(() => {});
 }
@@ -188,4 +191,19 @@ describe("the manual's steps", () => {
     expect([old.payloads(), renamed.payloads(), warningsOf(old)]).toEqual([["later"], ["new"], []]);
     await expect(old.topic.stats()).rejects.toMatchObject({ code: "no_such_topic" });
   });
+});
+
+it("a second consumers() warns once about the groups that it drops, and about nothing else", ({
+  expect,
+}) => {
+  const consumed = createConsumedTopic();
+  const handle = () => {};
+  consumers({ [consumed.name]: { g: handle, emails: handle } });
+  consumers({ [`${consumed.name}-other`]: { billing: handle } });
+  expect(warningsOf(consumed)).toEqual([]);
+  for (const _reload of [1, 2]) {
+    consumers({ [consumed.name]: { g: handle, emails: handle, billing: handle } });
+    consumers({ [consumed.name]: { billing: handle } });
+  }
+  expect(warningsOf(consumed)).toEqual([expect.stringContaining("no longer run: g, emails.")]);
 });
