@@ -246,18 +246,30 @@ describe("an outage of the destination", () => {
     retryable: true,
     storeDown: true,
   };
-  it.for([
-    ["a RetryAfterError", new RetryAfterError("Later", HOUR_MS), HOUR_MS],
-    ["a store's known outage", new Error("Cannot save", { cause: new KvError(storeDown) }), 10_000],
-  ] as const)("takes one call if it is %s", async ([, error, delayMs], { expect }) => {
+  it("takes one call for each batch if it throws a RetryAfterError", async ({ expect }) => {
     const onError = vi.fn();
-    const batched = createBatchedTopic({ handleAll: () => Promise.reject(error), onError });
+    const handleAll = () => Promise.reject(new RetryAfterError("Later", HOUR_MS));
+    const batched = createBatchedTopic({ batchSize: 10, handleAll, onError });
     const sentAtMs = Date.now();
-    await batched.topic.sendAll(numbered(10));
-    await until(() => onError.mock.calls.length === 10);
-    expect(batched.sizes()).toEqual([10]);
-    expect((await dueTimes(batched))[0]).toBeGreaterThanOrEqual(sentAtMs + delayMs);
+    await batched.topic.sendAll(numbered(20));
+    await until(() => onError.mock.calls.length === 20);
+    expect(batched.sizes()).toEqual([10, 10]);
+    expect((await dueTimes(batched))[0]).toBeGreaterThanOrEqual(sentAtMs + HOUR_MS);
+  });
+
+  it("takes one call, and holds up the backlog, if it is a store's known outage", async ({
+    expect,
+  }) => {
+    const onError = vi.fn();
+    const handleAll = () =>
+      Promise.reject(new Error("Cannot save", { cause: new KvError(storeDown) }));
+    const batched = createBatchedTopic({ batchSize: 10, handleAll, onError });
+    const sentAtMs = Date.now();
+    await batched.topic.sendAll(numbered(20));
+    await until(() => onError.mock.calls.length >= 10);
+    expect((await dueTimes(batched))[0]).toBeGreaterThanOrEqual(sentAtMs + 10_000);
     await batched.group.pause();
+    expect([batched.sizes(), (await batched.stats()).lag]).toEqual([[10], 10]);
   });
 });
 

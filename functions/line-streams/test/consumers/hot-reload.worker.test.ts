@@ -45,3 +45,20 @@ it("runs the edited functions while an earlier call is still running", async ({ 
   await topic.send("after");
   await expect.poll(() => calls.toSorted()).toEqual(ALL_CALLS);
 });
+
+it("switches from handle to handleAll, and runs an edited handleAll", async ({ expect }) => {
+  const { name, topic, seen, endAnnouncement, alarm } = createConsumedTopic();
+  await topic.send("before");
+  await until(() => seen.length === 1);
+  await endAnnouncement();
+  await until(async () => (await alarm()) === null);
+  const { pass, open } = gate();
+  onTestFinished(open);
+  const calls: string[] = [];
+  consumers({ [name]: { g: { batchSize: 1, handleAll: () => calls.push("first") && pass() } } });
+  await topic.sendAll([{ payload: 1 }, { payload: 2 }]);
+  await until(() => calls.length === 1);
+  consumers({ [name]: { g: { batchSize: 1, handleAll: () => calls.push("edited") } } });
+  open();
+  await expect.poll(() => calls).toEqual(["first", "edited"]);
+});
