@@ -34,9 +34,9 @@ export function routeDispatcher(
   return async (route, input) => {
     const pattern = patterns.find(({ id }) => route.includes(` /${id}/`));
     if (pattern === undefined) return { error: missingPattern(route.split("/")[1]) };
-    const waitUntil = await findWaitUntil();
-    const context: ExecutionContext = { waitUntil, passThroughOnException() {}, props: {} };
     const fetch: Fetch = async (url, init) => {
+      const waitUntil = await findWaitUntil();
+      const context: ExecutionContext = { waitUntil, passThroughOnException() {}, props: {} };
       const request = new Request(url, init);
       callers.set(request, caller);
       // A stream may be a visitor's upload, whose speed decides how much time the store has.

@@ -12,14 +12,19 @@ import { type RawValue, utf8Bytes, utf8String } from "../raw-store.ts";
 
 const NEWLINE = 0x0a;
 
-export function attachMetadata(value: RawValue, metadata: unknown): RawValue {
-  if (metadata === undefined || metadata === null) return value;
+export function encodeMetadata(metadata: unknown): Uint8Array | null {
+  if (metadata === undefined || metadata === null) return null;
   const json = utf8Bytes(JSON.stringify(metadata) ?? "null");
   if (json.length > METADATA_BYTES_MAX) {
     throw new RangeError(
       `metadata must be at most ${METADATA_BYTES_MAX} bytes of JSON, but has ${json.length}.`,
     );
   }
+  return json;
+}
+
+export function attachMetadata(value: RawValue, json: Uint8Array | null): RawValue {
+  if (json === null) return value;
   const body = new Uint8Array(json.length + 1 + value.body.length);
   body.set([...json, NEWLINE]);
   body.set(value.body, json.length + 1);

@@ -5,14 +5,16 @@
  */
 import type { Service } from "../call/call.ts";
 import { PendingWrite } from "../call/pending-write.ts";
-import type { Input } from "../call/request.ts";
+import { type Input, withSerializedBody } from "../call/request.ts";
 import type { ApiResult } from "../call/response.ts";
+import type { Route } from "../call/routes.ts";
 
 type ResendableInput = Input & { readonly pendingWrite: PendingWrite };
 
 /** Apply it before the first call. */
-export function resendable(input: Input): ResendableInput {
-  return { ...input, pendingWrite: input.pendingWrite ?? new PendingWrite() };
+export function resendable(route: Route, input: Input): ResendableInput {
+  const { pendingWrite = new PendingWrite() } = input;
+  return { ...withSerializedBody(route, input), pendingWrite };
 }
 
 /** @param createAndSend creates the resource and sends the call. If the first step fails, its outcome is `not_applied` */
