@@ -1,9 +1,10 @@
-/** @module Sends one request that acquires or renews a lease. */
+/** @module The requests that acquire, renew and release a lease. */
 
 import type { Operations } from "../../api.ts";
-import { badPath, type Service, send } from "../../call/call.ts";
+import { badPath, call, type Service, send } from "../../call/call.ts";
 import { buildRequest, type Input } from "../../call/request.ts";
 import type { Route } from "../../call/routes.ts";
+import { RESPONSE_TIMEOUT_MS_MIN } from "../../limits.ts";
 import type { Fetch, Timeout } from "../../platform/abortable.ts";
 import type { HeartbeatThread } from "../../platform/heartbeat-thread.ts";
 import type { Problem } from "../../problem.ts";
@@ -58,4 +59,17 @@ export async function sendOnce(
   const { waitedMs = 0, expiresInMs = 0 } = lease;
   const endsAtMs = sentAtMs + waitedMs + expiresInMs;
   return { data: lease, error, endsAtMs, tookMs: service.clock() - sentAtMs };
+}
+
+/** Returns the problem if the release failed. It is retried for as long as the lease has left. */
+export async function releaseLease(
+  service: LockService,
+  { lease, ...path }: { space: string; name: string | undefined; lease: string },
+  leftMs: number,
+): Promise<Problem | undefined> {
+  const deadlineMs = Math.max(RESPONSE_TIMEOUT_MS_MIN, leftMs);
+  const input = { path, body: { lease } };
+  const { error } = await call({ ...service, deadlineMs }, `POST ${LOCK}/release`, input);
+  // A retry finds the lease gone if the first attempt released it, but its response was lost.
+  return error?.code === "not_held" && error.outcome === "unknown" ? undefined : error;
 }
