@@ -7,7 +7,12 @@ import { isDeepStrictEqual } from "node:util";
 import { getGlobalDispatcher } from "undici";
 import { createClient, type Kv } from "../../../shared/client/index.ts";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
-import type { Counts, CountsByPattern, OperationCounts } from "../../cli/costs/recorded-counts.ts";
+import {
+  type Counts,
+  type CountsByPattern,
+  type OperationCounts,
+  STORE_SEND,
+} from "../../cli/costs/recorded-counts.ts";
 import { API_KEY, type MeteredWorker, startMeteredWorker } from "./counted-worker.ts";
 import { COLD_START_PATH } from "./object-counters.ts";
 import { OPERATIONS, type Operation, type Send } from "./operations.ts";
@@ -44,7 +49,8 @@ async function measureDeployment({ databases, suffix, patterns }: (typeof DEPLOY
     for (const [id, operations] of warm) {
       const cold = await measurePattern(worker, id, "cold");
       for (const [name, counts] of Object.entries(operations)) {
-        const coldRedisCommands = cold[name]?.redisCommands;
+        // A store sends from its own isolate, which stays warm.
+        const coldRedisCommands = name === STORE_SEND ? undefined : cold[name]?.redisCommands;
         rows.push({ id, name: `${name}${suffix}`, counts: { ...counts, coldRedisCommands } });
       }
     }
@@ -59,6 +65,12 @@ function libraryOperations(pattern: PatternId, kv: Kv): Operation[] {
   // Unlike a plain request, `kv.lock` also stores a request ID, so that a retry gets the same lease.
   const lock = () => kv.lock("invoices", () => undefined);
   if (pattern === "distributed-lock") return [{ id: "kv-lock", name: "kv.lock", run: lock }];
+  if (pattern === "line-streams") {
+    const prepare = () => kv.topic("orders", { partitions: 1, retentionMs: 86_400_000 }).send(1);
+    const send = [{ topic: "orders", key: "ann", payload: 1 }];
+    const run = () => kv.store("shop").batch([{ put: { key: "order", value: 1 } }], { send });
+    return [{ id: "store-send", name: STORE_SEND, prepare, run }];
+  }
   if (pattern !== "cache-aside") return [];
   const read = () => kv.cached("products", () => ["mug"], { ttlMs: 3_600_000 });
   const forget = () => kv.forget("products");

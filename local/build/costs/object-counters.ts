@@ -25,6 +25,7 @@ interface Sql {
 
 const rows = { read: 0, written: 0 };
 let objectRequests = 0;
+let runningMethods = 0;
 let alarmsSet = 0;
 let rowsAdded = 0;
 let isStorageWatched = false;
@@ -64,8 +65,18 @@ export function counting(worker: Worker, exports: Readonly<Record<string, unknow
 }
 
 function countCalls(prototype: object, name: string): void {
+  const method = Reflect.get(prototype, name);
+  // A method that another one starts, as `writeBatchSending` starts `writeBatch`, is no request.
+  Reflect.set(prototype, name, function (this: object, ...args: unknown[]) {
+    if (runningMethods === 0) objectRequests += 1;
+    runningMethods += 1;
+    try {
+      return method.apply(this, args);
+    } finally {
+      runningMethods -= 1;
+    }
+  });
   afterEachCall(prototype, name, (_, { ctx: { storage } }: DurableObject) => {
-    objectRequests += 1;
     if (isStorageWatched) return;
     // The storage classes are reachable only through an instance. All objects share them, so patch them once.
     isStorageWatched = true;
@@ -80,8 +91,11 @@ function countRows(prototype: Sql): void {
   const { exec } = prototype;
   prototype.exec = function (this: Sql, query, ...values) {
     const [, table] = /^\s*INSERT\b[A-Z ]*INTO (\w+)/.exec(query) ?? [];
+    // A message's row is deleted within its operation, so that deletion is counted when it happens.
     const size = () =>
-      table === undefined ? 0 : exec.call(this, `SELECT COUNT(*) AS size FROM ${table}`).one().size;
+      table === undefined || table === "outbox"
+        ? 0
+        : exec.call(this, `SELECT COUNT(*) AS size FROM ${table}`).one().size;
     const before = size();
     const cursor = exec.call(this, query, ...values);
     rowsAdded += size() - before;

@@ -235,6 +235,9 @@ function assumptions(app: App, { amounts, operations, setup, lockNodes }: Bill):
     Boolean(amounts.computeHours) &&
       `Each SQL operation keeps Postgres awake for ${NEON.sleepsAfterMinutes} minutes, up to the whole day, with ${NEON.cu} CU.`,
     uses("line-streams") &&
+      app.hasStoreSends === true &&
+      `Each message is sent in its own batch of one sorted store, whose write is included. The batches within ${ASSUMPTIONS.storeAlarmSeconds} s share an alarm.`,
+    uses("line-streams") &&
       (app.isPolling
         ? `One consumer polls all day for messages, ${app.hasBatches ? "100 at once" : "one at a time (--batches: 100 at once)"}.`
         : `Messages arrive at random times, and consumers() delivers them to one group. It goes idle after ${ASSUMPTIONS.consumerIdleMinutes} minutes without one. With --polling, a program polls instead.`),

@@ -57,6 +57,20 @@ describe("the Upstash plan", () => {
   });
 });
 
+describe("a message that a store's batch sends", () => {
+  const send = (perDay: number) =>
+    computeBill(app(perDay, ["line-streams"], { hasStoreSends: true }), RECORDED).operations[0];
+
+  it("takes an alarm and its row in a quiet store, but not in a busy one", ({ expect }) => {
+    expect(send(10)?.takes).toMatchObject({ objectRequests: 2, rowsWritten: 4 });
+    expect(send(8_640_000)?.takes).toMatchObject({
+      objectRequests: 1,
+      rowsWritten: 3,
+      redisCommands: 5,
+    });
+  });
+});
+
 describe("the monthly bill", () => {
   it("for Cloudflare is the base price plus usage beyond the allowances", ({ expect }) => {
     const bill = computeBill(app(11_000_000, ["bloom-sstable"], { writesPercent: 20 }), COUNTS);

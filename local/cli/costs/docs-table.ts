@@ -10,7 +10,12 @@ import {
   PRICES_AS_OF,
   SOURCES,
 } from "./prices.ts";
-import type { CountsByPattern, OperationCounts, RecordedCounts } from "./recorded-counts.ts";
+import {
+  type CountsByPattern,
+  type OperationCounts,
+  type RecordedCounts,
+  STORE_SEND,
+} from "./recorded-counts.ts";
 
 const HOURS_A_MONTH = DAYS_PER_MONTH * 24;
 
@@ -21,7 +26,8 @@ export function adviceText(measured: CountsByPattern): string {
   const perMillion = PRICES.find(({ count }) => count === "redisCommands")?.perMillion ?? 0;
   const messages = (isBatch: boolean) =>
     Object.entries(measured["line-streams"] ?? {})
-      .filter(([name]) => !name.startsWith("deliver") && name.endsWith("at once") === isBatch)
+      .filter(([name]) => !name.startsWith("deliver") && name !== STORE_SEND)
+      .filter(([name]) => name.endsWith("at once") === isBatch)
       .reduce((sum, [, counts]) => sum + dollarsPerMillion(counts), 0)
       .toFixed(2);
   return [

@@ -22,9 +22,12 @@ export interface OperationCounts extends Counts {
 }
 
 export interface RecordedCounts extends OperationCounts {
-  /** The commands in an isolate that has cached nothing. Absent for deliveries, which a Durable Object makes. */
+  /** The commands in an isolate that has cached nothing. Absent if a Durable Object calls Redis. */
   readonly coldRedisCommands?: number | undefined;
 }
+
+/** An operation of line-streams that includes the write to the store. */
+export const STORE_SEND = "send a message in a store's batch";
 
 /** Counts keyed by pattern, then by operation name. */
 export type CountsByPattern = Readonly<Record<string, Readonly<Record<string, RecordedCounts>>>>;

@@ -6,7 +6,12 @@ import { LOG_SAMPLE_INTERVAL } from "../../../shared/config/log-sample.ts";
 import type { PatternId } from "../../../shared/patterns.ts";
 import { ALTERNATIVES, type Alternative } from "./alternatives.ts";
 import { DAYS_PER_MONTH, LOGS, METERS, type Meter, MILLION, NEON, OBJECT_TIME } from "./prices.ts";
-import type { CountsByPattern, OperationCounts, RecordedCounts } from "./recorded-counts.ts";
+import {
+  type CountsByPattern,
+  type OperationCounts,
+  type RecordedCounts,
+  STORE_SEND,
+} from "./recorded-counts.ts";
 
 export interface App {
   readonly customers: number;
@@ -22,6 +27,8 @@ export interface App {
   /** If true, each call is a request to the deployed service. Otherwise the patterns run in the app's own Worker. */
   readonly isService: boolean;
   readonly hasBatches: boolean;
+  /** Each message is sent in its own batch of a sorted store. Default: false. */
+  readonly hasStoreSends?: boolean;
   /** A program polls for messages. Otherwise `consumers()` delivers them. */
   readonly isPolling: boolean;
   /** cache-aside stores items in Postgres. Otherwise `kv.cached` caches the app's own data. */
@@ -67,6 +74,8 @@ export const ASSUMPTIONS = {
   /** Writes share a row of a sorted store's log up to this size. Each adds `storeWriteKb` to that of its value. */
   storeLogRowKb: 6,
   storeWriteKb: 0.33,
+  /** A batch that sends sets an alarm this far ahead, unless one is pending. */
+  storeAlarmSeconds: 5,
   /** An isolate sends its counters to the metrics hub at most once every 5 s. */
   hubCallsPerDayMax: 17_280,
 } as const;
@@ -129,9 +138,11 @@ export function estimateUsage(app: App, setup: Setup, measured: CountsByPattern)
             `counts.json has no "${name}" for ${pattern}. Update it: npx node local/build/costs/costs.ts --update`,
           );
         const { workerRequests: calls, ...own } = withColdCalls(counts, perDay);
+        const isInStore = pattern === "bloom-sstable" || name === STORE_SEND;
+        const withRows = isInStore ? withStoreRows(own, { ...app, perDay }) : own;
         const takes =
           findAlternative(pattern, setup)?.takes[index] ??
-          (pattern === "bloom-sstable" ? withStoreRows(own, { ...app, perDay }) : own);
+          (name === STORE_SEND ? withStoreAlarms(withRows, perDay) : withRows);
         return {
           pattern,
           name,
@@ -199,6 +210,17 @@ function withStoreRows(
   };
 }
 
+/** Adds the alarms of a store that sends. The measured counts are for a busy store, whose batches share one. */
+function withStoreAlarms(takes: OperationUsage, perDay: number): OperationUsage {
+  const alarms = 1 / (1 + (perDay * ASSUMPTIONS.storeAlarmSeconds) / 86_400);
+  const plus = (count = 0) => Number((count + alarms).toFixed(1));
+  return {
+    ...takes,
+    objectRequests: plus(takes.objectRequests),
+    rowsWritten: plus(takes.rowsWritten),
+  };
+}
+
 const THREE_NODES_SUFFIX = ", three nodes";
 
 function perLockNode(operation: UsedOperation): UsedOperation {
@@ -217,7 +239,7 @@ const findAlternative = (pattern: PatternId, { replaced }: Setup): Alternative |
 /** Breaks one use of a pattern down into measured operations, each with its frequency per use. */
 function listOperationShares(
   { pattern, perDay }: App["uses"][number],
-  { writesPercent, hasBatches, isPolling, hasItems, hasLockNodes }: App,
+  { writesPercent, hasBatches, hasStoreSends, isPolling, hasItems, hasLockNodes }: App,
   { withoutRedis, replaced }: Setup,
 ): readonly (readonly [name: string, share: number])[] {
   const writes = writesPercent / 100;
@@ -252,7 +274,10 @@ function listOperationShares(
         [hasItems ? "write" : "kv.forget", writes],
       ];
     case "line-streams": {
-      const send = [`send a message${batch}`, 1] as const;
+      const send = [
+        hasStoreSends && !isReplaced ? STORE_SEND : `send a message${batch}`,
+        1,
+      ] as const;
       if (isPolling || isReplaced) return [send, [`receive and acknowledge one${batch}`, 1]];
       const idleShare = shareAfterPause({ perDay, seconds: ASSUMPTIONS.consumerIdleMinutes * 60 });
       return [
