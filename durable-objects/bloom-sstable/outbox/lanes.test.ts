@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
-import type { BatchMessage } from "../write-types.ts";
+import type { AddressedMessage } from "../write-types.ts";
 import {
   LANE_BYTES_MAX,
   LANE_MESSAGES_MAX,
@@ -11,7 +11,7 @@ import {
 } from "./lanes.ts";
 import { OutboxRows } from "./outbox-rows.ts";
 
-const to = (topic: string, { bytes = 1, delayMs = 0 } = {}): BatchMessage => ({
+const to = (topic: string, { bytes = 1, delayMs = 0 } = {}): AddressedMessage => ({
   to: { instance: "i", tenant: "main", topic },
   key: undefined,
   payload: new Uint8Array(bytes).fill(0x31),
