@@ -2,6 +2,10 @@
  * @module
  * Keeps an event of the store's object within the Free plan's subrequests: 50 to Redis, and 1,000 to R2 and other objects.
  * Every call and every alarm is a new event, and work that is still running then counts toward that one.
+ * The outbox and the cache of R2 share this budget.
+ *
+ * A store makes all its requests itself, so it counts them against fixed limits. A consumer's object runs handlers whose
+ * requests it cannot count, so its `SubrequestBudget` instead learns how many calls fit into an alarm.
  */
 
 /** A call to Redis can take two requests while Redis is failing, and two more if it has to load its script. */
