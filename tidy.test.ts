@@ -18,7 +18,7 @@ import { PATTERNS } from "./shared/patterns.ts";
 
 const PATTERN_IDS: readonly string[] = PATTERNS.map(({ id }) => id);
 /** Folders of Durable Objects and protocols that several patterns share. */
-const SHARED_FOLDERS = ["metrics", "records", "hash-ring", "waiting"];
+const SHARED_FOLDERS = ["metrics", "records", "hash-ring", "waiting", "outbox"];
 const LINES_USUAL_MAX = 400;
 
 /** The one way in which each adapter may import its SDK. */

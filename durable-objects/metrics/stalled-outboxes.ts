@@ -3,11 +3,12 @@
  * Keeps the alert `outbox_stalled` on between the retries of a stuck outbox, which are further apart than an alert lasts.
  * A lane counts as stalled until it reports a send, or misses its next retry, as it does if its store was destroyed.
  */
-import { RETRY_MS_MAX } from "../../shared/config/topic-sender.ts";
+
 import type {
   OngoingFailure,
   OutboxSignal,
 } from "../../shared/protocols/metrics/health-signals.ts";
+import { RETRY_MS_MAX } from "../../shared/protocols/outbox/topic-sender.ts";
 
 const STALLED_FOR_MS = RETRY_MS_MAX + 2 * 60_000;
 const LANES_MAX = 100;

@@ -3,7 +3,7 @@
  * When a lane that has failed is retried. Every retry is billed, and an outage can leave thousands of stores stuck for
  * weeks, so a store that nobody calls slows down.
  */
-import { RETRY_MS_MAX } from "../../../shared/config/topic-sender.ts";
+import { RETRY_MS_MAX } from "../../../shared/protocols/outbox/topic-sender.ts";
 
 export const RETRY_MS_MIN = 1_000;
 /** The longest wait in the first ten minutes, and after a call to the store. */

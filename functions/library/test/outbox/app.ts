@@ -9,7 +9,10 @@ import { SstableStore as Base } from "../../../../durable-objects/bloom-sstable/
 import { Committer } from "../../../../durable-objects/bloom-sstable/write/committer.ts";
 import { ExactAlarms } from "../../../../local/testing/stores/exact-alarms.ts";
 import type { BatchOperation, BatchOptions } from "../../../../shared/client/index.ts";
-import { registeredSender, type TopicSender } from "../../../../shared/config/topic-sender.ts";
+import {
+  registeredSender,
+  type TopicSender,
+} from "../../../../shared/protocols/outbox/topic-sender.ts";
 import { bloomSstable } from "../../../bloom-sstable/index.ts";
 import { consumers } from "../../../line-streams/consumers/index.ts";
 import { storeSender } from "../../../line-streams/consumers/store-sender.ts";

@@ -3,7 +3,7 @@
  * How a store reaches the topics without importing them: `consumers()` registers a sender, and the store's Durable Object
  * looks it up. Both run in the Worker that owns the classes, so a store knows before a commit whether it can send.
  */
-import { isolateWide } from "../kernel/isolate-wide.ts";
+import { isolateWide } from "../../kernel/isolate-wide.ts";
 
 /** A failure raises the alert `outbox_stalled` once its message has waited this long. */
 export const STALLED_MS: number = 5 * 60_000;
