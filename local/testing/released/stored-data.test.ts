@@ -169,8 +169,15 @@ describe.for(recordedVersions())("the data of %s", (version) => {
         signal: stop.signal,
       });
       try {
-        // The store's backoff can be a minute.
-        await expect.poll(() => handled, { timeout: 120_000 }).toEqual(["first", "unsent"]);
+        // The message is old, so the store retries promptly only while it gets calls.
+        const callStore = () =>
+          kv
+            .store(OUTBOX.store)
+            .get("invoice")
+            .then(() => handled);
+        await expect
+          .poll(callStore, { timeout: 120_000, interval: 500 })
+          .toEqual(["first", "unsent"]);
       } finally {
         stop.abort();
         await consuming;
