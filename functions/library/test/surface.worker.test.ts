@@ -54,7 +54,8 @@ const leaderboard: Story = async (kv, name) => {
   expect(await board.setMetadata("cy", null)).toEqual({ applied: false });
   await refused(board.setMetadata("bo", undefined), { code: "bad_body" });
   expect((await board.among(["bo"])).entries).toMatchObject([{ metadata: { nickname: "Bo" } }]);
-  expect(await kv.leaderboards({ prefix: name })).toMatchObject({ leaderboards: [{ name }] });
+  const listed = await all(kv.leaderboards({ prefix: name }));
+  expect(new Set(listed.map((one) => one.name))).toEqual(new Set([name]));
   expect(await board.destroy()).toBeUndefined();
   await refused(kv.leaderboard(name).setMetadata("bo", 1), { code: "no_such_board" });
 };
@@ -324,6 +325,7 @@ async function heard(story: Story, kv: Kv) {
     const text = JSON.stringify(what, (key, value) => (BY_CHANCE.test(key) ? typeof value : value));
     // Other tests also take fencing tokens and sign in, and their keys affect which page of a scan contains ours.
     const isShared =
+      method === "leaderboards" ||
       method === "sessionUsers" ||
       (method === "lock" && typeof what === "number") ||
       (method.endsWith(".limited") && "cursor" in Object(what));
