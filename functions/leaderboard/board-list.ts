@@ -2,21 +2,25 @@
  * @module
  * Lists the boards of a tenant. There is no index of boards, so each page scans part of the store's keys.
  *
- * If a scan finds more boards than fit on a page, the next page repeats the scan and continues after the last name. The
- * repeated scan is twice as long, so that it covers the same range even if keys were added. A board that exists
- * throughout the listing therefore appears on at least one page, and occasionally on two.
+ * `COUNT` is only a hint, and Upstash reportedly ends a scan after 1,000 keys, so nothing here assumes how far a scan
+ * gets. If one finds more boards than fit on a page, it is repeated with fewer keys.
  *
- * In a large store with thousands of boards, one scan would find enough boards for many pages. The following pages then
- * scan only about enough keys to fill half a page, so that the same boards are not scanned again for every page.
+ * A scan that covers the whole store, or cannot get shorter, is split by name instead: the next page repeats it, and
+ * continues after the last name. If the repeat ends at another cursor, it has covered other keys, so its boards are listed
+ * from the start. A board that exists throughout the listing therefore appears at least once.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { NAME } from "../../shared/kernel/name-rule.ts";
 import { isScanCursor, SCAN_START, scanKeys } from "../../shared/redis/scan.ts";
-import { type ScanResult, skipEmptyPages } from "../http/key-value/skip-empty-pages.ts";
+import {
+  SCAN_REQUESTS_MAX,
+  type ScanResult,
+  skipEmptyPages,
+} from "../http/key-value/skip-empty-pages.ts";
 import type { LeaderboardContext } from "./context.ts";
 import { boardKeyMatcher } from "./redis/keys.ts";
 
-/** Number of keys that are scanned for one page. Reduced if the scan finds too many boards. */
+/** Number of keys that one scan asks for. Reduced if the scan finds too many boards. */
 export const KEYS_PER_SCAN = 10_000;
 const KEYS_PER_SCAN_MIN = 10;
 
@@ -40,15 +44,17 @@ export interface BoardsQuery {
 }
 
 /**
- * Returns a page of board names, with a null `next` on the last page. Takes one round trip, or more if a scan finds no
- * boards.
+ * Returns a page of board names, with a null `next` on the last page. Takes one round trip, or up to
+ * `SCAN_REQUESTS_MAX` while it has found no boards.
  */
 export function listBoards(
   context: LeaderboardContext,
   { position, ...query }: BoardsQuery,
 ): Promise<ScanResult<string, ListPosition>> {
-  return skipEmptyPages(context.attempts.deadline, (from: ListPosition | null) =>
-    scanBoards(context, { ...query, position: from ?? position }),
+  return skipEmptyPages(
+    context.attempts.deadline,
+    (from: ListPosition | null) => scanBoards(context, { ...query, position: from ?? position }),
+    { enough: 1, stepsMax: SCAN_REQUESTS_MAX },
   );
 }
 
@@ -58,44 +64,28 @@ async function scanBoards(
 ): Promise<ScanResult<string, ListPosition>> {
   const { glob, parseName } = boardKeyMatcher(context.space, prefix);
   const { from, rest, keys = KEYS_PER_SCAN } = position;
-  const count = rest === null ? keys : 2 * keys;
   const found = await attemptRead(context.attempts, (timeoutMs) =>
-    scanKeys(context.redis, { from, glob, count }, { timeoutMs }),
+    scanKeys(context.redis, { from, glob, count: keys }, { timeoutMs }),
   );
+  const next = found.next ?? SCAN_START;
+  const listedUpTo = rest?.next === next ? rest.after : "";
   const names = found.keys
     .flatMap((key) => parseName(key) ?? [])
-    .filter((name) => name > (rest?.after ?? ""))
+    .filter((name) => name > listedUpTo)
     .sort();
-  const next = nextPosition(position, { limit, names, next: found.next ?? SCAN_START });
-  return { items: names.slice(0, limit), next };
-}
-
-interface NameScan {
-  readonly limit: number;
-  /** All names that the scan found, sorted. */
-  readonly names: readonly string[];
-  /** The cursor that the scan returned. */
-  readonly next: string;
-}
-
-/** Computes the position of the next page, or null if this scan was the last. */
-function nextPosition(
-  { from, rest, keys = KEYS_PER_SCAN }: ListPosition,
-  { limit, names, next }: NameScan,
-): ListPosition | null {
-  const after = names[limit - 1];
-  if (after !== undefined && names.length > limit) {
-    const isWholeStore = from === SCAN_START && next === SCAN_START;
-    const reducedKeys = Math.floor((keys * limit) / (2 * names.length));
-    const hasTooManyMatches = names.length > 2 * limit && reducedKeys >= KEYS_PER_SCAN_MIN;
-    if (rest === null && hasTooManyMatches && !isWholeStore)
-      return { from, rest: null, keys: reducedKeys };
-    return { from, rest: { after, next: rest?.next ?? next }, ...withScanSize(keys) };
+  if (names.length <= limit) {
+    const isSparse = listedUpTo === "" && names.length < limit / 4;
+    const size = withScanSize(isSparse ? 2 * keys : keys);
+    return { items: names, next: next === SCAN_START ? null : { from: next, rest: null, ...size } };
   }
-  const nextCursor = rest?.next ?? next;
-  if (nextCursor === SCAN_START) return null;
-  const isSparse = rest === null && names.length < limit / 4;
-  return { from: nextCursor, rest: null, ...withScanSize(isSparse ? 2 * keys : keys) };
+  const isWholeStore = from === SCAN_START && next === SCAN_START;
+  if (listedUpTo === "" && !isWholeStore && keys > KEYS_PER_SCAN_MIN) {
+    const forHalfAPage = Math.floor((keys * limit) / (2 * names.length));
+    const size = withScanSize(Math.max(KEYS_PER_SCAN_MIN, forHalfAPage));
+    return { items: [], next: { from, rest: null, ...size } };
+  }
+  const items = names.slice(0, limit);
+  return { items, next: { ...position, rest: { after: items.at(-1) ?? "", next } } };
 }
 
 function withScanSize(keys: number): Pick<ListPosition, "keys"> {

@@ -4,10 +4,9 @@
  */
 import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { PAGE_END_DESCRIPTION } from "../../http/key-value/skip-empty-pages.ts";
+import { SCAN_PAGE_DESCRIPTION } from "../../http/key-value/skip-empty-pages.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { JSON_DEPTH_MAX } from "../../http/request/json-depth.ts";
-import { KEYS_PER_SCAN } from "../board-list.ts";
 import {
   AroundQuery,
   BoardBody,
@@ -86,7 +85,7 @@ export const LIST_BOARDS = {
   query: BoardsQuery,
   replies: {
     200: {
-      description: `One page. ${PAGE_END_DESCRIPTION}. In a database with more than ${KEYS_PER_SCAN} keys, a page can be short although more boards follow, and a board can appear on two pages`,
+      description: SCAN_PAGE_DESCRIPTION,
       schema: BoardsResponse,
     },
   },

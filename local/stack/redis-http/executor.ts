@@ -7,7 +7,7 @@
  * 2. A transaction with a rejected command is discarded entirely, before anything is sent.
  */
 
-import { type Command, runsScript, type TranslatedCommand } from "./command.ts";
+import { type Command, keyword, runsScript, type TranslatedCommand } from "./command.ts";
 import { checkCommand, isPromotion, type Permissions } from "./command-filter.ts";
 import type { RedisConnection } from "./redis-connection.ts";
 import { ScriptTranslator } from "./scripts/script-translator.ts";
@@ -25,6 +25,13 @@ const EXEC: Command = { name: "EXEC", args: [] };
  * after this long.
  */
 const WAIT_MAX_MS = 20_000;
+/** Upstash reportedly ends a `SCAN` after this many keys, whatever its `COUNT`. */
+const SCAN_COUNT_MAX = 1_000;
+
+const BOUNDS = new Map([
+  ["WAIT", boundedWait],
+  ["SCAN", boundedScan],
+]);
 
 /** Counts since the start or the last reset. */
 export interface Counters {
@@ -128,10 +135,10 @@ export class Executor {
     const { table } = this.#store;
     const error = checkCommand(command, permissions, table);
     if (error !== null) return { kind: "refused", error: { message: error } };
-    const translated =
-      command.name === "WAIT"
-        ? { command: boundedWait(command) }
-        : this.#scripts.translate(command, table);
+    const bound = BOUNDS.get(command.name);
+    const translated = bound
+      ? { command: bound(command) }
+      : this.#scripts.translate(command, table);
     return { kind: "send", translated };
   }
 
@@ -168,4 +175,14 @@ function boundedWait({ name, args }: Command): Command {
     return { name, args };
   const boundedMs = timeoutMs === 0 ? WAIT_MAX_MS : Math.min(timeoutMs, WAIT_MAX_MS);
   return { name, args: [replicas, String(boundedMs), ...rest] };
+}
+
+/** The cursor is followed by pairs of an option and its value. */
+function boundedScan(command: Command): Command {
+  const args = command.args.map((arg, index) => {
+    const isCount = index % 2 === 0 && keyword(command, index - 1) === "COUNT";
+    const isTooMany = isCount && /^\d+$/.test(String(arg)) && Number(arg) > SCAN_COUNT_MAX;
+    return isTooMany ? String(SCAN_COUNT_MAX) : arg;
+  });
+  return { ...command, args };
 }

@@ -72,6 +72,16 @@ describe("replies of redis-http", () => {
       });
     });
 
+    it("ends a SCAN after about 1,000 keys, whatever its COUNT", async ({ expect }) => {
+      await fixture.redis.eval("for i = 1, 3000 do redis.call('SET', i, 1) end", 0);
+      const hundredsOfKeys = async (...options: (string | number)[]) => {
+        const { result } = Object((await fixture.command("SCAN", 0, ...options)).json());
+        return Math.round(result[1].length / 100);
+      };
+      expect(await hundredsOfKeys("MATCH", "*", "count", 10_000)).toBe(10);
+      expect(await hundredsOfKeys("COUNT", 200)).toBe(2);
+    });
+
     it("returns flat arrays, as RESP2 does", async ({ expect }) => {
       await fixture.redis.zadd("z", 1.5, "m");
       await fixture.redis.hset("h", "f", "v");
