@@ -83,6 +83,36 @@ describe("a topic's definition in `consumers`", () => {
     expect((await call("GET", name)).body).toMatchObject({ ...definition, definitionRevision: 3 });
   });
 
+  it.for<[string, (name: string) => Promise<unknown>]>([
+    ["a send", (name) => kv.topic(name).send(2)],
+    ["a delayed send", (name) => kv.topic(name).send(2, { delayMs: 3_600_000 })],
+    ["a send that declares only limits", (name) => kv.topic(name, { maxLength: 9 }).send(2)],
+    ["a new group", (name) => call("PUT", `${name}/groups/other`, { body: {} })],
+    ["a PUT without partitions", (name) => call("PUT", name, { body: {} })],
+  ])("keeps its partitions if %s follows destroy", async ([, recreate], { expect }) => {
+    const name = `defined-${crypto.randomUUID()}`;
+    claimLinesAbout(name);
+    consumers({ [name]: { partitions: 1, g() {} } });
+    await kv.topic(name).send(1);
+    await kv.topic(name).destroy();
+    await recreate(name);
+    expect((await call("GET", name)).body).toMatchObject({ partitions: 1 });
+  });
+
+  it("keeps the partitions of a webhook, for its tenant only", async ({ expect }) => {
+    const topic = `defined-${crypto.randomUUID()}`;
+    const webhook = { tenant: "test", topic, group: "g", partitions: 2 };
+    const WEBHOOKS = JSON.stringify([
+      { ...webhook, url: "http://localhost/unused", secret: `whsec_${"A".repeat(44)}` },
+    ]);
+    const partitionsFor = async (tenant: string) => {
+      const created = patterns({ ...env, WEBHOOKS }, { tenant }).topic(topic, { maxLength: 9 });
+      await created.group("other", {}).waiting();
+      return (await created.stats()).partitions.length;
+    };
+    expect([await partitionsFor("test"), await partitionsFor("other")]).toEqual([2, 4]);
+  });
+
   it("sets the limits of an existing topic with a different number of partitions", async ({
     expect,
   }) => {
