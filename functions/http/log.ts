@@ -2,8 +2,8 @@
  * @module
  * Logs one line for each failure (what failed, where, and in which request), and for a sample of the other requests.
  *
- * Invariant: no data from callers or stores reaches the log, except the tenant's name. Only an error's class and source location are logged,
- * because its message may contain a value, and its stack begins with the message.
+ * Invariant: no data from callers or stores reaches the log, except the names of tenants and stores. Only an error's class
+ * and source location are logged, because its message may contain a value, and its stack begins with the message.
  */
 
 import { LOG_SAMPLE_INTERVAL } from "../../shared/config/log-sample.ts";
@@ -76,11 +76,15 @@ const failureWarnings = /* @__PURE__ */ isolateWide(
  * an outage fails them all.
  */
 export function warnOfFailure(effect: string, cause: UpstreamError, tenant?: string): void {
-  const message = `${effect} (${cause.message})`;
+  warnThrottled(`${effect} (${cause.message})`, tenantNote(tenant));
+}
+
+/** Throttles each message separately, whatever its `suffix`. */
+export function warnThrottled(message: string, suffix = ""): void {
   if (failureWarnings.size > FAILURE_KINDS_MAX) failureWarnings.clear();
   const warn = failureWarnings.get(message) ?? throttledWarning(() => Date.now());
   failureWarnings.set(message, warn);
-  warn(message + tenantNote(tenant));
+  warn(message + suffix);
 }
 
 export interface Sample extends Pick<Failure, "requestId" | "operation" | "tenant"> {

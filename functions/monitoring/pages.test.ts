@@ -1,7 +1,9 @@
 import { readFileSync } from "node:fs";
 import { describe, it } from "vitest";
+import { readConfig } from "../../shared/config/config.ts";
 import { PERMANENT_CAUSES } from "../../shared/protocols/metrics/health-signals.ts";
 import { healthText, prometheusText } from "../http/metrics/prometheus.ts";
+import { evaluateAlerts } from "./alerts.ts";
 
 const page = (path: string) => readFileSync(new URL(`../../docs/${path}`, import.meta.url), "utf8");
 
@@ -25,6 +27,20 @@ describe("the on-call pages", () => {
     );
     const unknown = calls.filter((call) => !shapes.some((shape) => shape.test(call)));
     expect([calls.length > 0, unknown]).toEqual([true, []]);
+  });
+
+  it("show an alert as the Worker reports it", ({ expect }) => {
+    const findings = {
+      failing: [{ pattern: "bloom-sstable", cause: "corrupt", isAlarm: true, forMs: 0 }],
+      withDeadLetters: [{ of: "main/orders", group: "emails" }],
+      stopped: [],
+      isEmptied: false,
+    };
+    const [corrupt, dead] = evaluateAlerts(readConfig({}), findings, []).slice(-2);
+    const text = page("on-call.md");
+    expect(text).toContain(JSON.stringify({ cause: corrupt?.cause, detail: corrupt?.detail }));
+    const metrics = healthText({}, [["alarm", { cause: `${dead?.cause}`, ...dead?.labels }, 1]]);
+    expect(text).toContain(/^edge_kv_alarm.*/m.exec(metrics)?.[0]);
   });
 
   it("explain what to do for each persistent cause", ({ expect }) => {

@@ -2,7 +2,8 @@
  * @module
  * Runs the curl examples of a Markdown page or a `curl-examples.sh`. In a page, each example has its own `sh` block,
  * and a following `json` block gives the expected output. In a script, a `# prints:` line gives it. `…` matches any
- * value, and `[…]` matches any list.
+ * value, and `[…]` matches any list. A `text` block instead shows the output in another situation, such as an outage, so
+ * the command only has to succeed and print something.
  */
 import { execFile } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
@@ -15,7 +16,7 @@ import { ROOT } from "../../command-support/install-location.ts";
 /** Stops an example that polls in a loop, which would otherwise outlive its test. */
 const LINE_TIMEOUT_MS = 50_000;
 
-const IN_PAGE = /^```sh\n(.*curl .+)\n```(?:\n\n```json\n(.+)\n```)?$/gm;
+const IN_PAGE = /^```sh\n(.*curl .+)\n```(?:\n\n```json\n(.+)\n```|(\n\n```text))?$/gm;
 const IN_SCRIPT = /^(?!#)(.*curl .+)(?:\n# prints: (.+))?$/gm;
 
 const run = promisify(execFile);
@@ -43,7 +44,7 @@ export async function expectLinesWork(
   );
   // Replaces /tmp in the examples, because another test may run the same page concurrently.
   const cwd = await mkdtemp(join(tmpdir(), "page-"));
-  const env = { ...process.env, URL: url, KEY: key, CONTROL: control };
+  const env = { ...process.env, URL: url, KEY: key, KV_KEY: key, CONTROL: control };
   try {
     for (let time = 1; time <= times; time += 1) {
       for (const { command, printed } of lines) {
@@ -67,7 +68,8 @@ export interface PageLine {
 export async function readCurlExamples(page: string): Promise<readonly PageLine[]> {
   const text = await readFile(join(ROOT, page), "utf8");
   const blocks = text.matchAll(page.endsWith(".sh") ? IN_SCRIPT : IN_PAGE);
-  return [...blocks].map(([, command = "", printed = ""]) => {
+  return [...blocks].map(([, command = "", printed = "", isIllustrated]) => {
+    if (isIllustrated) return { command, printed: /./ };
     const pattern = printed
       .replace(/[.*+?^${}()|[\]\\]/g, "\\$&")
       .replaceAll("\\[…\\]", "\\[[^\\]]*\\]")
