@@ -89,6 +89,23 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     });
   });
 
+  it.for(
+    Object.entries<(options: { prefix?: string | undefined }) => Promise<unknown>>({
+      list: (options) => kv.store(newName()).list(options),
+      stores: (options) => kv.stores(options),
+      topics: (options) => kv.topics(options),
+      leaderboards: (options) => kv.leaderboards(options),
+    }),
+  )(
+    "logs prefix: undefined in %s once, but not an omitted one",
+    async ([name, list], { expect }) => {
+      for (const options of [{}, { prefix: "" }]) await list(options);
+      expect(logged("prefix")).toBe(0);
+      for (const _ of [1, 2]) await list({ prefix: undefined });
+      expect(logged(`${name} got prefix: undefined`)).toBe(1);
+    },
+  );
+
   it("takes * as a wildcard in a batch's ifVersion, but not in ifUnchanged", async ({ expect }) => {
     const store = kv.store(newName());
     await store.set(USER, 0);
@@ -334,7 +351,8 @@ describe("a mistake", () => {
     expect(logged("as null")).toBe(0);
     await write(Number.POSITIVE_INFINITY);
     await write({ a: Number.NaN, b: [{ c: Number.NaN }, undefined] });
-    expect(["Infinity", "NaN", "undefined"].map(logged)).toEqual([1, 1, 1]);
+    await write({ endsAt: new Date("soon"), times: [new Date("later")] });
+    expect(["Infinity", "NaN", "undefined", "Invalid Date"].map(logged)).toEqual([1, 1, 1, 1]);
   });
 
   it.for(
