@@ -19,7 +19,7 @@ it.for([
   { seed: 2, maxDeliveries: 2 },
   { seed: 3, maxDeliveries: 3 },
 ])(
-  "handles every good message, and dead-letters only the bad ones: %j",
+  "handles every good message, and dead-letters only bad ones while the destination is up: %j",
   { tags: ["race"], timeout: 120_000 },
   async ({ seed, maxDeliveries }, { expect }) => {
     const random = seededRandom(seed);
@@ -35,6 +35,8 @@ it.for([
     const reached = new Set<string>();
     const stored = new Set<unknown>();
     const dead = new Set<unknown>();
+    /** The good messages whose last delivery met an outage in a call of their own, by ID. */
+    const outageVictims = new Map<string, number>();
     let outageCalls = 0;
     let hasCrashed = false;
 
@@ -42,9 +44,10 @@ it.for([
       hasCrashed = true;
       plan.state?.abort();
     }
+    const isDone = () => new Set([...stored, ...dead]).size === COUNT;
     const hang = () => new Promise(() => {});
 
-    const { topic, object, calls, restart, drained, deadPayloads } = createBatchedTopic({
+    const { topic, group, object, calls, restart, drained, deadPayloads } = createBatchedTopic({
       maxDeliveries,
       batchSize: 25,
       timeoutMs: 20,
@@ -52,17 +55,18 @@ it.for([
       // It awaits nothing, so a stalled machine adds no timeout.
       handleAll(messages) {
         const isLast = messages.some(({ deliveries }) => deliveries === maxDeliveries);
-        if (isLast && messages.length > 1) reached.add("a last delivery in company");
-        // A fault in a message's very last call cannot be told from a defect.
-        const isSpared = isLast && messages.length === 1;
-        const fault = isSpared ? undefined : nextFault();
+        // No fault begins in a message's very last call, where it could not be told from a defect.
+        const lastAlone = isLast && messages.length === 1 ? messages[0] : undefined;
+        const fault = lastAlone ? undefined : nextFault();
         if (fault) reached.add(fault);
         if (fault === "outage") outageCalls = 2 + pick(6);
-        if (isSpared) outageCalls = 0;
+        if (defects.has(Number(lastAlone?.payload))) outageCalls = 0;
         plan.spend(fault === "greed" ? 51 : 1 + pick(6));
         if (fault === "eviction") return crash();
         if (fault === "timeout") return hang();
         outageCalls -= 1;
+        if (outageCalls >= 0 && lastAlone)
+          outageVictims.set(lastAlone.id, Number(lastAlone.payload));
         if (outageCalls >= 0) throw new Error("The destination is down");
         for (const { payload, fail } of messages) {
           const defect = defects.get(Number(payload));
@@ -78,7 +82,6 @@ it.for([
     });
     const plan = limitSubrequests(object());
     await topic.sendAll(numbered(COUNT));
-    const isDone = () => new Set([...stored, ...dead]).size === COUNT;
     while (!isDone() || hasCrashed) {
       const callCount = calls.length;
       await until(() => hasCrashed || isDone() || calls.length > callCount);
@@ -90,9 +93,17 @@ it.for([
     plan.end();
     await drained();
 
+    const victims = [...outageVictims].filter(([, payload]) => !stored.has(payload));
+    expect(new Set(await deadPayloads())).toEqual(
+      new Set([...defects.keys(), ...new Map(victims).values()]),
+    );
+    outageCalls = 0;
+    laterFaults.length = 0;
+    if (victims.length > 0) await group.redrive({ ids: victims.map(([id]) => id) });
+    await drained();
     expect(await deadPayloads()).toEqual([...defects.keys()]);
     expect(stored.size).toBe(COUNT - defects.size);
-    expect(reached).toEqual(new Set([...DEFECTS, ...FAULTS, "a last delivery in company"]));
+    expect(reached).toEqual(new Set([...DEFECTS, ...FAULTS]));
     expect(plan.rejected).toBeGreaterThan(0);
   },
 );

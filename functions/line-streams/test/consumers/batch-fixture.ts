@@ -62,6 +62,7 @@ function onAlarm(listen: (state: DurableObjectState) => void): void {
 /** The Free plan: the isolate may make 50 requests after each alarm of this object. */
 export function limitSubrequests(object: DurableObjectStub) {
   const original = globalThis.fetch;
+  let isEnded = false;
   const plan = {
     /** Set it to -Infinity to lift the limit until the next alarm. */
     sent: -Infinity,
@@ -70,11 +71,14 @@ export function limitSubrequests(object: DurableObjectStub) {
     state: undefined as DurableObjectState | undefined,
     spend(requests: number) {
       plan.sent += requests;
-      if (plan.sent <= 50) return;
+      if (plan.sent <= 50 || isEnded) return;
       plan.rejected += 1;
       throw new Error("Too many subrequests by single Worker invocation.");
     },
-    end: () => spy.mockRestore(),
+    end() {
+      isEnded = true;
+      spy.mockRestore();
+    },
   };
   onAlarm((state) => {
     if (state.id.toString() !== objectId) return;
