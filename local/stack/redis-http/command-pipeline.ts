@@ -19,8 +19,8 @@ const TIMEOUT_CHECK_FRACTION = 1 / 30;
 
 /**
  * - `down`: nothing was sent.
- * - `lostError`: the connection closed before the reply, so the command may have been applied.
- * - `timeoutError`: no reply arrived in time, so the command may have been applied, or may still be.
+ * - `lost`: the connection closed before the reply, so the command may have been applied.
+ * - `slow`: no reply arrived in time, so the command may have been applied, or may still be.
  */
 export type StoreFailure = "down" | "lost" | "slow";
 
