@@ -13,7 +13,7 @@ const COMMON_PATHS: Readonly<Record<string, string>> = {
   "shared/config":
     "config.ts databases exported-objects location-hint main-redis read-binding redis-stores session-settings signatures split-variables store-choice",
   "shared/client":
-    "call/call.ts call/header-check call/pending-write call/request call/routes methods/ platform/abortable platform/event-loop-lag platform/new-id platform/platform platform/sha256",
+    "call/call.ts call/header-check call/write-in-doubt call/request call/routes methods/ platform/abortable platform/event-loop-lag platform/new-id platform/platform platform/sha256",
   "shared/client/patterns":
     "bloom-sstable/methods cache-aside/ distributed-lock/lock-errors distributed-lock/methods distributed-lock/with-lock key-value/methods key-value/value-codec leaderboard/ rate-limiting/constant-limit rate-limiting/fail-open",
   "functions/library": "call-endpoint patterns",

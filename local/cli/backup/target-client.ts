@@ -9,8 +9,8 @@
  */
 
 import { call, type Service } from "../../../shared/client/call/call.ts";
-import { PendingWrite } from "../../../shared/client/call/pending-write.ts";
 import { isSafeToRetry } from "../../../shared/client/call/retry-rules.ts";
+import { WriteInDoubt } from "../../../shared/client/call/write-in-doubt.ts";
 import type { Client } from "../../../shared/client/index.ts";
 import { DEADLINE_MS_MAX } from "../../../shared/client/limits.ts";
 import { requester } from "../../../shared/client/methods/invoke.ts";
@@ -55,8 +55,8 @@ export function connect(
   const requestWith = (service: Service) =>
     requester(async (route, input) => {
       const endsAtMs = performance.now() + DEADLINE_MS_MAX;
-      const { pendingWrite = new PendingWrite() } = input;
-      let result = await call(service, route, { ...input, pendingWrite });
+      const { writeInDoubt = new WriteInDoubt() } = input;
+      let result = await call(service, route, { ...input, writeInDoubt });
       while (hasResponded && result.error?.retryable && isSafeToRetry(route, input.body)) {
         const { outcome, retryAfterMs = 0 } = result.error;
         const pauseMs = Math.max(PAUSE_MS, retryAfterMs);
@@ -65,7 +65,7 @@ export function connect(
         await pause(pauseMs, signal);
         const deadlineMs = endsAtMs - performance.now();
         if (signal.aborted || deadlineMs < RETRY_TIME_MS_MIN) break;
-        result = await call(service, route, { ...input, deadlineMs, pendingWrite });
+        result = await call(service, route, { ...input, deadlineMs, writeInDoubt });
       }
       return result;
     });

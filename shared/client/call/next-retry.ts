@@ -10,10 +10,10 @@
 import { ATTEMPTS_MAX } from "../limits.ts";
 import { backoffMs } from "../platform/abortable.ts";
 import type { Problem } from "../problem.ts";
-import type { PendingWrite } from "./pending-write.ts";
 import type { ApiRequest } from "./request.ts";
 import { isRead, isSafeToRetry, retryRules } from "./retry-rules.ts";
 import { waitForWindowMs } from "./retry-window.ts";
+import type { WriteInDoubt } from "./write-in-doubt.ts";
 
 /** A call that waits out a known outage spreads at most this many more attempts over its deadline. */
 const OUTAGE_ATTEMPTS_MAX = 10;
@@ -34,7 +34,7 @@ export interface RetryState {
   /** Whether this attempt or an earlier one may have been applied. */
   readonly mayHaveApplied: boolean;
   /** The write, if it needs a retry window. */
-  readonly windowed: PendingWrite | null;
+  readonly windowed: WriteInDoubt | null;
 }
 
 /** The next attempt starts after at least `pauseMs`, and less than `spareMs` later than that. */

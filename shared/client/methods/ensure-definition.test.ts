@@ -1,7 +1,7 @@
 import { beforeEach, describe, it, type Mock } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import type { Service } from "../call/call.ts";
-import { PendingWrite } from "../call/pending-write.ts";
+import { WriteInDoubt } from "../call/write-in-doubt.ts";
 import { DEFINITION_TTL_MS, REFRESH_RETRY_MS, REFRESH_TIMEOUT_MS } from "../limits.ts";
 import type { Problem } from "../problem.ts";
 import { ensureDefinition, forgetDefinitions } from "./ensure-definition.ts";
@@ -71,8 +71,8 @@ describe("a definition that cannot be stored", () => {
 describe("a write that is sent again after its definition was stored", () => {
   const MISSING = { code: "no_such_board", status: 404, retryable: false, detail: "" } as const;
 
-  it("keeps its caller's `PendingWrite`, which the PUT does not get", async ({ expect }) => {
-    const pendingWrite = new PendingWrite();
+  it("keeps its caller's `WriteInDoubt`, which the PUT does not get", async ({ expect }) => {
+    const writeInDoubt = new WriteInDoubt();
     const calls: string[] = [];
     const service = { url: `${Math.random()}`, clock: () => 0 } as Service;
     const resource = {
@@ -81,10 +81,10 @@ describe("a write that is sent again after its definition was stored", () => {
       definition: {},
     } as const;
     const dispatch = ensureDefinition(service, resource, async (route, input) => {
-      calls.push(`${route} ${input.pendingWrite === pendingWrite}`);
+      calls.push(`${route} ${input.writeInDoubt === writeInDoubt}`);
       return route === resource.route ? { data: {} } : { error: MISSING };
     });
-    await dispatch("POST /leaderboard/boards/{board}/scores", { pendingWrite });
+    await dispatch("POST /leaderboard/boards/{board}/scores", { writeInDoubt });
     expect(calls).toEqual([
       "PUT /leaderboard/boards/{board} false",
       "POST /leaderboard/boards/{board}/scores true",

@@ -10,7 +10,7 @@
  * was created or reset within that time. On an older board, each member keeps the better of the two scores.
  */
 
-import { PendingWrite } from "../../../../shared/client/call/pending-write.ts";
+import { WriteInDoubt } from "../../../../shared/client/call/write-in-doubt.ts";
 import { clock } from "../../../../shared/client/platform/platform.ts";
 import {
   type AdapterOptions,
@@ -172,8 +172,8 @@ async function sendBatch(
     score,
     ...(metadata === undefined ? {} : { metadata }),
   }));
-  const pendingWrite = new PendingWrite(doubtSinceMs);
-  const input = { path: { board }, body: { scores, ...period, ...how }, pendingWrite };
+  const writeInDoubt = new WriteInDoubt(doubtSinceMs);
+  const input = { path: { board }, body: { scores, ...period, ...how }, writeInDoubt };
   const { error, response } = await client.request(
     "POST /leaderboard/boards/{board}/restore",
     input,

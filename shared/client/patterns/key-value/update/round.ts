@@ -11,7 +11,7 @@
  */
 import { asRecord } from "../../../../kernel/as-record.ts";
 import type { Waiter } from "../../../../kernel/wait-queue.ts";
-import { PendingWrite } from "../../../call/pending-write.ts";
+import { WriteInDoubt } from "../../../call/write-in-doubt.ts";
 import { UPDATE_ATTEMPTS_MAX, UPDATE_GROUP_MAX } from "../../../limits.ts";
 import { KvError } from "../../../problem.ts";
 import type { Content } from "../value-codec.ts";
@@ -45,7 +45,7 @@ export interface ConditionalWrite {
   /** The version that the key must have. If undefined, the key must not exist. */
   readonly version: string | undefined;
   readonly remainingTtlMs: number | undefined;
-  readonly pendingWrite: PendingWrite;
+  readonly writeInDoubt: WriteInDoubt;
   /** Whether another member has sent it before, so that it may already have been applied. */
   readonly isResent?: boolean;
 }
@@ -139,7 +139,7 @@ export class Round {
       content: this.draft,
       version,
       remainingTtlMs,
-      pendingWrite: new PendingWrite(),
+      writeInDoubt: new WriteInDoubt(),
     };
     return this.#write;
   }

@@ -3,7 +3,7 @@
  * Runs the real `update` in simulated time, against one versioned key that applies each write once.
  */
 import { Simulation } from "../../../../../testing/simulation/simulation.ts";
-import type { PendingWrite } from "../../../../call/pending-write.ts";
+import type { WriteInDoubt } from "../../../../call/write-in-doubt.ts";
 import { onAbort } from "../../../../platform/abortable.ts";
 import { KvError } from "../../../../problem.ts";
 import { decodeCopy, encodeJson, JSON_OR_BYTES } from "../../value-codec.ts";
@@ -35,7 +35,7 @@ export class SimulatedKey<Value> {
   computedMs = 0;
   oneWayMs = () => 50;
   readonly #name = keys++;
-  readonly #applied = new Set<PendingWrite>();
+  readonly #applied = new Set<WriteInDoubt>();
   #stored: StoredEntry | null = null;
   #ids = 0;
 
@@ -107,10 +107,10 @@ export class SimulatedKey<Value> {
     return this.world.run(Promise.all(calls.map((call) => call.catch((error) => error))));
   }
 
-  #apply({ content, version, pendingWrite }: ConditionalWrite): void {
-    if (this.#applied.has(pendingWrite)) return;
+  #apply({ content, version, writeInDoubt }: ConditionalWrite): void {
+    if (this.#applied.has(writeInDoubt)) return;
     if (version !== this.#stored?.version) throw CONFLICT;
-    this.#applied.add(pendingWrite);
+    this.#applied.add(writeInDoubt);
     this.#stored = { content, version: `${this.#ids++}` };
   }
 }

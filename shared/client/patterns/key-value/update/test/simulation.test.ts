@@ -10,7 +10,7 @@ import { History } from "../../../../../histories/history.ts";
 import { checkLinearizable } from "../../../../../histories/linearizability.ts";
 import type { Model } from "../../../../../histories/model.ts";
 import { asRecord } from "../../../../../kernel/as-record.ts";
-import { PendingWrite } from "../../../../call/pending-write.ts";
+import { WriteInDoubt } from "../../../../call/write-in-doubt.ts";
 import { Round } from "../round.ts";
 import { CONFLICT, outOfSubrequests, SimulatedKey, UNKNOWN } from "./fixture.ts";
 
@@ -148,7 +148,7 @@ const BUGS: Readonly<Record<string, () => unknown>> = {
       caller,
       nowMs,
     ) {
-      return { ...beginWrite.call(this, caller, nowMs), pendingWrite: new PendingWrite() };
+      return { ...beginWrite.call(this, caller, nowMs), writeInDoubt: new WriteInDoubt() };
     }),
 };
 
