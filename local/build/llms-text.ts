@@ -19,7 +19,7 @@ const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly stri
   "session-store": ["patterns/session-store/methods.ts"],
   "line-streams": [
     "patterns/line-streams/methods.ts",
-    "patterns/line-streams/outgoing-message.ts",
+    "methods/outgoing-message.ts",
     "patterns/line-streams/topic-group.ts",
     "patterns/line-streams/manage-topic.ts",
     "patterns/line-streams/topic-definition.ts",

@@ -36,7 +36,7 @@ export const PAGES: readonly (readonly [name: string, title: string, sources: Re
   ["rate-limits", "Rate limits", /rate-limiting/],
   ["locks", "Locks", /-lock/],
   ["sessions", "Sessions", /session-store/],
-  ["queues", "Queues", /line-streams|consumer|topic|webhooks/],
+  ["queues", "Queues", /line-streams|consumer|outgoing-message|topic|webhooks/],
   ["leaderboards", "Leaderboards", /leaderboard/],
   ["cache", "The cache", /cache/],
   ["setup", "Setup and common types", /./],
