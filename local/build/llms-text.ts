@@ -38,11 +38,7 @@ const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly stri
   ],
   "quorum-consistency": [],
   "sharding-replica": [],
-  "bloom-sstable": [
-    "patterns/bloom-sstable/methods.ts",
-    "patterns/bloom-sstable/clear-keys.ts",
-    "patterns/bloom-sstable/destroy-store.ts",
-  ],
+  "bloom-sstable": ["patterns/bloom-sstable/methods.ts", "patterns/bloom-sstable/clear-keys.ts"],
 };
 
 /** The entry points that a Worker and its tests import besides `kv`: their main exports, and the files that declare them. */
