@@ -105,3 +105,16 @@ it("keeps a new dead letter beside any number of routine signals", ({ expect }) 
   registry.note(routine);
   expect(registry.drainSigns()).toContainEqual({ ...routine, newLetter: "certain" });
 });
+
+describe("the signals of outboxes", () => {
+  it("are kept for each lane, so that one that sends does not hide one that is stalled", ({
+    expect,
+  }) => {
+    const registry = metricsRegistry();
+    const stalled = { kind: "outbox", of: "main/orders", laneId: "a", isStalled: true } as const;
+    const sending = { ...stalled, laneId: "b", isStalled: false };
+    registry.note(stalled);
+    registry.note(sending);
+    expect(registry.drainSigns()).toEqual([stalled, sending]);
+  });
+});
