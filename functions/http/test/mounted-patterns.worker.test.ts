@@ -11,9 +11,11 @@ import { patterns } from "../../library/patterns.ts";
 import { consumers } from "../../line-streams/consumers/index.ts";
 import { lineStreams } from "../../line-streams/index.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
-import { tooling, type WorkerHandlers, withTooling } from "../../tooling/index.ts";
+import { tooling, withTooling } from "../../tooling/index.ts";
 
-type App = Required<WorkerHandlers>;
+interface App {
+  fetch(request: Request, env: object, context: ExecutionContext): Response | Promise<Response>;
+}
 
 const KEYS = {
   ordinary: ["read", "write"],
@@ -64,6 +66,9 @@ async function senders(app: App, prefix = ""): Promise<string[]> {
 }
 
 const storeApp = () => new Hono().route("/bloom-sstable", bloomSstable());
+const workerOf = (app: Hono) => ({
+  fetch: (request: Request, env: object) => app.fetch(request, env),
+});
 const topicsApp = () => new Hono().route("/line-streams", lineStreams());
 
 it.for<[string, () => App, string[], string?]>([
@@ -80,12 +85,12 @@ it.for<[string, () => App, string[], string?]>([
   ["tooling with the topics", () => tooling({ patterns: [bloomSstable, lineStreams] }), OPEN],
   [
     "a store beside tooling that has served no request",
-    () => withTooling({ fetch: storeApp().fetch }, { patterns: [lineStreams] }),
+    () => withTooling(workerOf(storeApp()), { patterns: [lineStreams] }),
     OPEN,
   ],
   [
     "tooling that is built on its first request, beside the topics",
-    () => withTooling({ fetch: topicsApp().fetch }, { patterns: [bloomSstable] }),
+    () => withTooling(workerOf(topicsApp()), { patterns: [bloomSstable] }),
     OPEN,
     "/_kv",
   ],
