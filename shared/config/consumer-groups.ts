@@ -8,3 +8,9 @@ export const declaredGroups: Map<string, readonly string[]> = /* @__PURE__ */ is
   "consumer-groups@1",
   () => new Map<string, readonly string[]>(),
 );
+
+/** The number of partitions that the Worker's code declares beside those groups, by topic. */
+export const declaredPartitions: Map<string, number | undefined> = /* @__PURE__ */ isolateWide(
+  "topic-partitions@1",
+  () => new Map<string, number | undefined>(),
+);

@@ -17,6 +17,7 @@ const events: unknown[] = [];
 
 export const StreamMonitor = consumers({
   orders: { mails: ({ payload }) => events.push(payload) },
+  ledger: { partitions: 1, books() {} },
 });
 
 const limited = (name: string, limit: number) =>
@@ -27,6 +28,13 @@ class AppError extends own.KvError {}
 export const app = new Hono<{ Bindings: object; Variables: Partial<SessionVariables> }>()
   .get("/events", (c) => c.json(events))
   .get("/send", async (c) => c.json(await site.patterns(c.env).topic("orders").send("consumed")))
+  .get("/recreate", async (c) => {
+    const topic = site.patterns(c.env).topic("ledger");
+    await topic.send(1);
+    await topic.destroy();
+    await topic.send(2);
+    return c.json((await topic.stats()).partitions.length);
+  })
   .get("/lock", async (c) => c.text(await site.patterns(c.env).lock("a", () => "locked")))
   .get("/lock-after-response", (c) => {
     void site.patterns(c.env).lock("b", () => events.push("outlived"));

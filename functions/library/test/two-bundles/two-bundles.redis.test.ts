@@ -105,6 +105,10 @@ describe("two copies of the package in one isolate", () => {
     await expect.poll(() => worker.json("/events"), POLL).toContain("consumed");
   });
 
+  it("create a topic with the partitions that the other declares", async ({ expect }) => {
+    expect(await worker.json("/recreate")).toBe(1);
+  });
+
   it("find each other's Durable Objects without a binding", async ({ expect }) => {
     expect(await worker.text("/lock")).toBe("locked");
   });
