@@ -32,7 +32,7 @@ describe("the on-call pages", () => {
   it("show an alert as the Worker reports it", ({ expect }) => {
     const findings = {
       failing: [{ pattern: "bloom-sstable", cause: "corrupt", isAlarm: true, forMs: 0 }],
-      withDeadLetters: [{ of: "main/orders", group: "emails" }],
+      withDeadLetters: [{ of: "main/orders", group: "emails", hasDeadLetters: true, version: 1 }],
       stopped: [],
       isEmptied: false,
     };

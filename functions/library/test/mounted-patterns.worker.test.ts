@@ -7,11 +7,11 @@ import { Hono } from "hono";
 import { expect, it } from "vitest";
 import { createApp } from "../../app.ts";
 import { bloomSstable } from "../../bloom-sstable/index.ts";
-import { patterns } from "../../library/patterns.ts";
 import { consumers } from "../../line-streams/consumers/index.ts";
 import { lineStreams } from "../../line-streams/index.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import { tooling, withTooling } from "../../tooling/index.ts";
+import { patterns } from "../patterns.ts";
 
 interface App {
   fetch(request: Request, env: object, context: ExecutionContext): Response | Promise<Response>;
