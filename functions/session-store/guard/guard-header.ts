@@ -1,17 +1,32 @@
 /**
  * @module
  * The header that carries a guard's tenant into copies of the request, and the proof that a guard wrote it. Apps forward
- * headers to logs and third parties, so the proof is nothing that a visitor could learn and send again:
+ * headers to logs and third parties, so knowing them must not be enough:
  *
  * - The guard's own copy is known by its `Headers` object, even after the guard has ended.
  * - Copies of that have its ID in `cf`, which a visitor cannot set, and which crosses a service binding.
  * - Without `cf`, as in `withVisitor`, the ID counts only in this isolate, with the same cookies and `CF-Ray`, and
- *   until the guard ends.
+ *   until the guard ends. Outside Cloudflare nothing sets `CF-Ray`, so a leaked ID can be replayed until then.
  */
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
-import { fingerprint, type GuardedRequest, ID_HEADER, TENANT_HEADER } from "./lookalikes.ts";
+import { tokenHash } from "../tokens.ts";
+
+/** What a check knows about its request. `withVisitor` and the cookie routes know only the headers. */
+export interface GuardedRequest {
+  readonly headers: Pick<Headers, "get">;
+  readonly method?: string;
+  readonly url?: string;
+  readonly cf?: unknown;
+}
+
+/** Names the guard's tenant. Workers of 0.14.0 write and read only this header. */
+const TENANT_HEADER = "Kv-Guarded-Tenant";
+/** A random ID of the guard's copy. */
+const ID_HEADER = "Kv-Guard-Id";
+
+const IDENTIFYING_HEADERS = ["CF-Ray", "Cookie", "Origin", TENANT_HEADER, ID_HEADER];
 
 /** Stands for null in the header. It is not a valid name, so it admits nobody. */
 const NO_TENANT = "(none)";
@@ -25,6 +40,11 @@ const copies = /* @__PURE__ */ isolateWide("guard-copies@1", () => ({
   headers: new WeakSet<GuardedRequest["headers"]>(),
   live: boundedCache<true>({ entriesMax: LIVE_IDS_MAX, ttlMs: Number.POSITIVE_INFINITY }),
 }));
+
+/** Identifies a request and its copies. */
+export function fingerprint(headers: GuardedRequest["headers"]): string {
+  return tokenHash(JSON.stringify(IDENTIFYING_HEADERS.map((name) => headers.get(name))));
+}
 
 /** Returns the tenant in the header, whoever wrote it. */
 export function namedTenant(headers: GuardedRequest["headers"]): string | null | undefined {

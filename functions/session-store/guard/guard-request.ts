@@ -75,9 +75,11 @@ async function copyRequest(request: Request, marks: RequestInit): Promise<Reques
   const { url, method, headers, redirect, signal } = request;
   // Node.js requires `duplex` with a stream.
   const init = { method, redirect, signal, duplex: "half", ...marks };
-  // A GET can arrive with a body, but cannot be given one.
-  if (["GET", "HEAD"].includes(method)) return new Request(url, init);
-  if (request.bodyUsed || request.body?.locked) {
+  // A GET can arrive with a body, but only a direct copy can have it too.
+  const isRead = ["GET", "HEAD"].includes(method);
+  const isUsed = request.bodyUsed || request.body?.locked;
+  if (isRead) return request.body && !isUsed ? new Request(request, marks) : new Request(url, init);
+  if (isUsed) {
     // A used body cannot be copied. The copy's is used up too, so that readers turn to Hono's cache, as they did before.
     const copy = new Request(url, { ...init, body: new Uint8Array() });
     await copy.arrayBuffer();

@@ -9,18 +9,18 @@
  *    replaces the request with one that names the tenant in a header (`guard-request.ts`).
  * 3. **A visitor sends that header herself,** to hide her session from a check that would stop her. So the header counts
  *    only if a guard vouches for it (`guard-header.ts`).
- * 4. **She omits `Content-Length`,** so that `bodyLimit` makes a copy where nobody expects one. It is recognized by its
+ * 4. **A visitor omits `Content-Length`,** so that `bodyLimit` makes a copy where nobody expects one. It is recognized by its
  *    resemblance to a request that a guard is serving (`lookalikes.ts`).
  * 5. **A sign-in gets a copy without any trace of the guard,** and joins `main`. The guard finds it in the response, and
  *    rejects it (`hidden-sign-in.ts`).
  * 6. **Several apps guard one request at once,** nested or side by side. A list of them settles who is admitted.
  *
  * What is certain hides a session. What is only suspected, in 3 and 4, can reject the request, and does nothing else.
- * A visitor can therefore get herself rejected, but never hidden from one check and shown to the next.
+ * On Cloudflare, a visitor can therefore get herself rejected, but never hidden from one check and shown to the next.
  */
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
-import { namedTenant, vouchedTenant } from "./guard-header.ts";
-import { findLookalikes, type GuardedRequest, listIfCopyable } from "./lookalikes.ts";
+import { type GuardedRequest, namedTenant, vouchedTenant } from "./guard-header.ts";
+import { findLookalikes, listIfCopyable } from "./lookalikes.ts";
 
 /** The only tenant whose sessions are admitted. Null admits none, and undefined admits all. */
 export type GuardedTenant = string | null | undefined;
@@ -62,7 +62,7 @@ export function admittedTenant(check: {
 export function suspectedTenants(request: GuardedRequest): (string | null)[] {
   const named = namedTenant(request.headers);
   const isUnproven = named !== undefined && vouchedTenant(request) === undefined;
-  const lookalikes = findLookalikes(request, activeGuards.get(request.headers));
+  const lookalikes = findLookalikes(request, activeGuards.get(request.headers)?.[0]);
   return isUnproven ? [named, ...lookalikes] : lookalikes;
 }
 
@@ -80,7 +80,8 @@ export async function withGuardedTenant<Result>(
   guards.push(guard);
   activeGuards.set(headers, guards);
   guardedTenants.set(headers, agreedTenant(guards, vouched));
-  const unlist = listIfCopyable(request, { tenant, owner: guards });
+  // The first element has no app, so a listing that is never removed does not retain the request.
+  const unlist = listIfCopyable(request, { tenant, owner: guards[0] });
   try {
     return await serve();
   } finally {

@@ -49,7 +49,10 @@ export async function rejectHiddenSignIn(
 ): Promise<void> {
   if (exchange.tenant === undefined) return;
   const setCookies = exchange.res.headers.getSetCookie();
-  const hidden = setCookies.filter((header) => withoutTenant.get(claimedPublicId(header), 0));
+  // A sign-in of the guard's own app inherits its tenant, unless it came before the guard.
+  const ownId = claimedPublicId(exchange.createdCookie ?? "");
+  const isHidden = (id: string) => id !== ownId && withoutTenant.get(id, 0);
+  const hidden = setCookies.filter((header) => isHidden(claimedPublicId(header)));
   for (const header of hidden) withoutTenant.delete(claimedPublicId(header));
   if (hidden.length === 0 || exchange.tenant === MAIN_TENANT) return;
   logRejection();

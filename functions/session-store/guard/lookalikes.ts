@@ -6,25 +6,11 @@
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { tokenHash } from "../tokens.ts";
-
-/** What a check knows about its request. `withVisitor` and the cookie routes know only the headers. */
-export interface GuardedRequest {
-  readonly headers: Pick<Headers, "get">;
-  readonly method?: string;
-  readonly url?: string;
-  readonly cf?: unknown;
-}
-
-/** Names the guard's tenant. Workers of 0.14.0 write and read only this header. */
-export const TENANT_HEADER = "Kv-Guarded-Tenant";
-/** A random ID of the guard's copy. */
-export const ID_HEADER = "Kv-Guard-Id";
-
-const IDENTIFYING_HEADERS = ["CF-Ray", "Cookie", "Origin", TENANT_HEADER, ID_HEADER];
+import { fingerprint, type GuardedRequest } from "./guard-header.ts";
 
 interface Entry {
   /** Identifies the request, which is no lookalike of itself. */
-  readonly owner: object;
+  readonly owner: object | undefined;
   readonly tenant: string | null;
   readonly urlHash: string;
 }
@@ -35,14 +21,18 @@ const ENTRIES_MAX = 10_000;
 const listed = /* @__PURE__ */ isolateWide("guard-lookalikes@1", () =>
   boundedCache<readonly Entry[]>({
     entriesMax: ENTRIES_MAX,
+    // Each list weighs as much as it has entries.
     bytesMax: ENTRIES_MAX,
     ttlMs: Number.POSITIVE_INFINITY,
   }),
 );
 
-/** Identifies a request and its copies. */
-export function fingerprint(headers: GuardedRequest["headers"]): string {
-  return tokenHash(JSON.stringify(IDENTIFYING_HEADERS.map((name) => headers.get(name))));
+/** Without `CF-Ray`, it takes all the headers to tell most requests apart. `bodyLimit` changes none of them. */
+function keyOf(headers: GuardedRequest["headers"]): string {
+  const hasRay = headers.get("CF-Ray") !== null;
+  return hasRay || !(headers instanceof Headers)
+    ? fingerprint(headers)
+    : tokenHash(JSON.stringify([...headers]));
 }
 
 /** Whether a body's length is known in advance. By this rule, Hono's `bodyLimit` passes a request on without a copy. */
@@ -59,7 +49,7 @@ export function listIfCopyable(
   guard: Omit<Entry, "urlHash">,
 ): (() => void) | undefined {
   if (!mayBeCopied(request)) return undefined;
-  const key = fingerprint(request.headers);
+  const key = keyOf(request.headers);
   const entry = { ...guard, urlHash: tokenHash(request.url ?? "") };
   const update = (added: readonly Entry[]) => {
     const entries = [...(listed.get(key, 0) ?? []).filter((other) => other !== entry), ...added];
@@ -75,7 +65,7 @@ export function findLookalikes(
   request: GuardedRequest,
   self: object | undefined,
 ): Entry["tenant"][] {
-  const entries = mayBeCopied(request) ? listed.get(fingerprint(request.headers), 0) : undefined;
+  const entries = mayBeCopied(request) ? listed.get(keyOf(request.headers), 0) : undefined;
   if (entries === undefined) return [];
   const ownHash = request.url && tokenHash(request.url);
   return entries

@@ -2,7 +2,7 @@
  * @module
  * Reads and writes the session cookie through a framework's cookie store, which belongs to one request.
  */
-import { type CookieContext, cookieValues, decodeForwarded } from "../cookie.ts";
+import { type CookieContext, cookieValues, decodeForwarded, isCookieShaped } from "../cookie.ts";
 
 /** A framework's cookies for the current request, such as `event.cookies` in SvelteKit or `await cookies()` in Next.js. */
 export interface CookieStore {
@@ -67,11 +67,12 @@ export function withStoredCookie(
   header: string,
   { name, value }: { readonly name: CookieContext["name"]; readonly value: string },
 ): string {
-  if (value === "") return header;
-  if (decodeForwarded(decodeForwarded(header)).includes(decodeForwarded(value))) return header;
+  const stored = decodeForwarded(value);
+  if (!isCookieShaped(stored) || decodeForwarded(decodeForwarded(header)).includes(stored))
+    return header;
   const pairs = header.split(";");
   const others = pairs.filter((pair) => pair.split("=")[0]?.trim() !== name);
   const count = pairs.length - others.length;
   if (count > 1 || count !== cookieValues(header, name).length) return header;
-  return [...others, `${name}=${value.replaceAll(";", "%3B")}`].join(";");
+  return [...others, `${name}=${stored}`].join(";");
 }

@@ -64,6 +64,8 @@ function build([step, ...rest], app = new Hono()) {
       });
     case "page":
       return end((c) => c.text("page"));
+    case "echo":
+      return end(async (c) => c.text("", 200, { Seen: "body:" + (await c.req.text()).length }));
     case "signIn":
       return end(async (c) => {
         await signInOrThrow(c, { userId: crypto.randomUUID() });
@@ -88,6 +90,7 @@ interface Sent {
   cookie: string;
   headers?: Record<string, string>;
   isChunked?: boolean;
+  method?: string;
 }
 
 const HEADER = "Kv-Guarded-Tenant";
@@ -117,7 +120,7 @@ beforeAll(async () => {
 });
 afterAll(() => miniflare?.dispose());
 
-async function send(steps: readonly Step[], { cookie, headers, isChunked }: Sent) {
+async function send(steps: readonly Step[], { cookie, headers, isChunked, method = "POST" }: Sent) {
   const query = new URLSearchParams({ steps: JSON.stringify(steps) });
   const framing = isChunked
     ? { "Transfer-Encoding": "chunked" }
@@ -125,7 +128,7 @@ async function send(steps: readonly Step[], { cookie, headers, isChunked }: Sent
   // Cloudflare sets `CF-Ray`, whatever the visitor sends.
   const fixed = { Cookie: cookie, Origin: origin, "CF-Ray": crypto.randomUUID() };
   // A connection is not reused, because the Worker may close it if it leaves a body unread.
-  const options = { method: "POST", headers: { ...headers, ...framing, ...fixed }, agent: false };
+  const options = { method, headers: { ...headers, ...framing, ...fixed }, agent: false };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     request(`${origin}/?${query}`, options, resolve).on("error", reject).end(BODY);
   });
@@ -261,6 +264,14 @@ describe("a visitor cannot steer the tenant's guard", () => {
 });
 
 describe("the guard of one Worker", () => {
+  it.for(["GET", "POST"])("leaves a %s its body when it copies it", async (method) => {
+    const { seen } = await send(stepsOf("optional:south echo"), {
+      cookie: await signIn("north"),
+      method,
+    });
+    expect(seen).toEqual(["nobody", `body:${BODY.length}`]);
+  });
+
   it("hides another tenant's session in the next, without rejecting the request", async () => {
     const steps = stepsOf("optional:south worker optional mount withSession optional:north page");
     const { status, seen } = await send(steps, { cookie: await signIn("north") });
