@@ -46,7 +46,7 @@ export function unnameableTypes(root: string): string[] {
     return files.flatMap((file) => {
       const nameable = [file, ...(TAKES_A_STORE.test(file) ? [main] : [])].flatMap(exportsOf);
       return referencedTypes(checker, exportsOf(file))
-        .filter((symbol) => !nameable.includes(symbol) && !isExpanded(symbol))
+        .filter((symbol) => !nameable.includes(symbol) && !isExpanded(symbol) && !isGlobal(symbol))
         .map((symbol) => `${file}: ${symbol.name} of ${relative(root, pathOf(symbol))}`);
     });
   } finally {
@@ -81,6 +81,12 @@ const isReference = ({ parent }: Node) =>
 
 const isKeyof = (node: Node) =>
   is.isTypeOperatorNode(node) && node.operator === SyntaxKind.KeyOfKeyword;
+
+/** Whether it is declared in `declare global`, and so needs no import. */
+function isGlobal({ declarations }: TypeSymbol): boolean {
+  const scope = declarations[0]?.resolve()?.parent.parent;
+  return scope !== undefined && is.isModuleDeclaration(scope) && scope.name.text === "global";
+}
 
 const original = (checker: Checker, symbol: TypeSymbol) =>
   symbol.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
