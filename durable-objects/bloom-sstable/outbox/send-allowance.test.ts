@@ -14,6 +14,38 @@ function createFull() {
   return { request, release: first.release };
 }
 
+interface Load {
+  readonly lanes: number;
+  readonly nextBytes: () => number;
+  readonly nextSendMs: () => number;
+}
+
+/** Runs lanes with endless backlogs for ten simulated minutes. Each asks again as soon as it has sent. */
+function simulate({ lanes: length, nextBytes, nextSendMs }: Load) {
+  const allowance = new SendAllowance();
+  const lanes = Array.from({ length }, () => ({ atMs: 0, bytes: 0, doneAtMs: 0, end() {} }));
+  let [sends, peakBytes, longestWaitMs] = [0, 0, 0];
+  for (let nowMs = 0; nowMs < 600_000; nowMs += 100) {
+    for (const [name, lane] of lanes.entries()) {
+      longestWaitMs = Math.max(longestWaitMs, nowMs - lane.doneAtMs);
+      if (lane.atMs > nowMs) continue;
+      lane.end();
+      const bytes = nextBytes();
+      const admission = allowance.request(`${name}`, { bytes, nowMs });
+      if (admission.kind === "queued") {
+        Object.assign(lane, { atMs: nowMs + admission.waitMs, bytes: 0, end() {} });
+        continue;
+      }
+      const atMs = nowMs + nextSendMs();
+      Object.assign(lane, { atMs, doneAtMs: atMs, bytes, end: admission.release });
+      sends += 1;
+      const sendingBytes = lanes.reduce((sum, each) => sum + each.bytes, 0);
+      peakBytes = Math.max(peakBytes, sendingBytes);
+    }
+  }
+  return { sendsPerSecond: sends / 600, peakBytes, longestWaitMs };
+}
+
 describe("the allowance of an isolate's sends", () => {
   it("gives room to the lane that has waited longest", ({ expect }) => {
     const { request, release } = createFull();
@@ -35,29 +67,29 @@ describe("the allowance of an isolate's sends", () => {
   });
 
   it("stays within its bound and serves every lane, while groups change size", ({ expect }) => {
-    const [allowance, random] = [new SendAllowance(), seededRandom(1)];
-    const lanes = Array.from({ length: 60 }, () => ({ atMs: 0, bytes: 0, sends: 0, end() {} }));
-    let peakBytes = 0;
-    for (let nowMs = 0; nowMs < 600_000; nowMs += 100) {
-      for (const [name, lane] of lanes.entries()) {
-        if (lane.atMs > nowMs) continue;
-        lane.end();
-        const bytes = Math.ceil(MIB * (0.1 + 0.9 * random()));
-        const admission = allowance.request(`${name}`, { bytes, nowMs });
-        if (admission.kind === "queued") {
-          Object.assign(lane, { atMs: nowMs + admission.waitMs, bytes: 0, end() {} });
-          continue;
-        }
-        const atMs = nowMs + 10_000 * random();
-        Object.assign(lane, { atMs, bytes, sends: lane.sends + 1, end: admission.release });
-        peakBytes = Math.max(
-          peakBytes,
-          lanes.reduce((sum, each) => sum + each.bytes, 0),
-        );
-      }
-    }
+    const random = seededRandom(1);
+    const { peakBytes, longestWaitMs } = simulate({
+      lanes: 60,
+      nextBytes: () => Math.ceil(MIB * (0.1 + 0.9 * random())),
+      nextSendMs: () => 10_000 * random(),
+    });
     expect(peakBytes).toSatisfy((bytes: number) => bytes > 3 * MIB && bytes <= QUEUE_BYTES_MAX);
-    const sends = lanes.map((lane) => lane.sends);
-    expect(Math.min(...sends)).toBeGreaterThan(0.7 * Math.max(...sends));
+    expect(longestWaitMs).toBeLessThan(120_000);
   });
+
+  it.for([
+    { lanes: 5, kib: 1_000 },
+    { lanes: 60, kib: 1_000 },
+    { lanes: 42, kib: 100 },
+    { lanes: 100, kib: 60 },
+  ])(
+    "keeps sending, and starves none of $lanes lanes of $kib KiB",
+    ({ lanes, kib }, { expect }) => {
+      const bytes = kib * 1_024;
+      const result = simulate({ lanes, nextBytes: () => bytes, nextSendMs: () => 100 });
+      const fullRate = 10 * Math.floor(QUEUE_BYTES_MAX / bytes);
+      expect(result.sendsPerSecond).toBeGreaterThan(0.7 * fullRate);
+      expect(result.longestWaitMs).toSatisfy((ms: number) => ms >= 1_000 && ms <= lanes * 1_000);
+    },
+  );
 });
