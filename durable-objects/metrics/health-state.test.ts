@@ -52,6 +52,12 @@ describe("a stalled outbox", () => {
     expect([1, 200, 1_019, 1_020].map(alarms)).toEqual([...Array(3).fill(["outbox_stalled"]), []]);
   });
 
+  it("counts from its first failure, and lasts from its latest", ({ expect }) => {
+    const { note, evaluate } = hub();
+    for (const at of [0, 900]) note(at, lane("a"));
+    expect(evaluate(1_500).failing).toMatchObject([{ forMs: 1_500_000 }]);
+  });
+
   it("ends its alert once every lane has sent again", ({ expect }) => {
     const { note, alarms } = hub();
     note(0, lane("a"), lane("b"));

@@ -15,14 +15,18 @@ const LANES_MAX = 100;
 /** Stands for the lanes beyond `LANES_MAX`. No send ends it. */
 const OTHER_LANES = "";
 
-/** When each stalled lane last failed. */
-export type StalledLanes = Map<string, number>;
+/** When each stalled lane first and last failed. */
+export type StalledLanes = Map<string, { readonly firstMs: number; readonly lastMs: number }>;
 
 export function noteOutbox(lanes: StalledLanes, signal: OutboxSignal, nowMs: number): void {
   const name = `${signal.of}/${signal.laneId}`;
-  lanes.delete(name);
   dropExpired(lanes, nowMs);
-  if (signal.isStalled) lanes.set(lanes.size < LANES_MAX ? name : OTHER_LANES, nowMs);
+  if (!signal.isStalled) {
+    lanes.delete(name);
+    return;
+  }
+  const key = lanes.has(name) || lanes.size < LANES_MAX ? name : OTHER_LANES;
+  lanes.set(key, { firstMs: lanes.get(key)?.firstMs ?? nowMs, lastMs: nowMs });
 }
 
 /** Adds the alert to the failures while a lane is stalled. */
@@ -33,11 +37,12 @@ export function withStalledOutboxes(
 ): readonly OngoingFailure[] {
   dropExpired(lanes, nowMs);
   if (lanes.size === 0) return failing;
-  const [cause, forMs] = ["outbox_stalled", nowMs - Math.min(...lanes.values())];
+  const cause = "outbox_stalled";
+  const forMs = nowMs - Math.min(...[...lanes.values()].map(({ firstMs }) => firstMs));
   const others = failing.filter((failure) => failure.cause !== cause);
   return [...others, { pattern: "bloom-sstable", cause, forMs, isAlarm: true }];
 }
 
 function dropExpired(lanes: StalledLanes, nowMs: number): void {
-  for (const [name, atMs] of lanes) if (nowMs - atMs >= STALLED_FOR_MS) lanes.delete(name);
+  for (const [name, { lastMs }] of lanes) if (nowMs - lastMs >= STALLED_FOR_MS) lanes.delete(name);
 }
