@@ -35,8 +35,8 @@ export interface TopicSend extends WaitingMessages {
   readonly messages: readonly OutboxMessage[];
   readonly idempotencyKey: string;
   /**
-   * Rises with each send of the lane. Redis then retains only the lane's latest result, and rejects a late copy of an
-   * earlier turn. Without it, each idempotency key gets its own key in Redis.
+   * Rises with each group of the lane, and stays the same in its retries. Redis then retains only the lane's latest result,
+   * and rejects a late copy of an earlier turn. Without it, each idempotency key gets its own key in Redis.
    */
   readonly turn: number | undefined;
   /** Called before each call to Redis, which is not made if this returns false. */
@@ -47,7 +47,7 @@ export type TopicSendResult =
   | { readonly kind: "sent" }
   /** The topic has none of these messages, so a retry may send fewer. */
   | { readonly kind: "rejected"; readonly code: string }
-  /** An earlier instance of the store, whose clock was ahead, has used this turn. Retry with a higher one. */
+  /** An earlier group has used this turn, as when the clock was ahead. Retry with a higher one. */
   | { readonly kind: "superseded"; readonly turn: number }
   /** The outcome is unknown, so a retry must send the same messages. */
   | { readonly kind: "failed"; readonly code: string };

@@ -97,6 +97,34 @@ describe.for(KINDS)("a lane of $kind messages", ({ delayMs }) => {
     },
   );
 
+  it.for(["its commit", "Redis"])(
+    "rejects a copy that the next instance has overtaken, if its turn came from %s",
+    async (source, { expect }) => {
+      const { store, topic, send, arrived } = openLane(delayMs);
+      await send(0);
+      await app.control("pass", source === "Redis" ? -HOUR_MS : 60_000);
+      await app.control("failSends", topic, "hold-after");
+      if (source === "its commit") await app.control("failRedis", { rejects: 1e9 });
+      await send(1);
+      // Redis has now superseded or never seen the first attempt, and sees no further one.
+      await app.control("failRedis", { rejects: 1e9 });
+      await app.takeLog();
+      await app.control("failSends", topic, null);
+      await expect.poll(app.takeLog).toContain("will retry");
+      await store.ring();
+      const deliverCopy = await copyLastSend();
+      await store.crash();
+      await app.control("failRedis", {});
+      expect(await arrived()).toEqual([0]);
+      await app.control("pass", -30_000);
+      await send(2);
+      await store.ringAll();
+      expect(await arrived()).toEqual(numbers(3));
+      expect(await deliverCopy()).toContain("superseded");
+      expect(await arrived()).toEqual(numbers(3));
+    },
+  );
+
   it("recognizes a send that 0.14.0 began", async ({ expect }) => {
     const { store, topic, send, arrived, keys } = openLane(delayMs);
     await send(0);
