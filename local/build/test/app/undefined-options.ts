@@ -80,6 +80,7 @@ const ofSession: LeftOut<SessionOptions<{ Variables: SessionVariables }>> = {
   tenant: undefined,
   access: none,
   origins: none,
+  allowOrigin: none,
   onNoSession: none,
   renew: none,
   deadlineMs: none,
@@ -87,6 +88,7 @@ const ofSession: LeftOut<SessionOptions<{ Variables: SessionVariables }>> = {
 const ofSignIn: LeftOut<SignIn> = {
   adopt: none,
   origins: none,
+  allowOrigin: none,
   guest: none,
   data: none,
   device: none,
