@@ -4,7 +4,8 @@
  * its staff.
  *
  * Usually the sign-in can tell that there is a guard. Behind a copy without any trace of it, the sign-in leaves its
- * session's ID here, and the guard looks for that ID in the response.
+ * session's ID here, and the guard looks for that ID in the response's cookies. A guard in another Worker finds it in a
+ * response header, which `withVisitor` cannot set. Either way, the rest of the route has already run.
  */
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
@@ -27,6 +28,8 @@ const withoutTenant = /* @__PURE__ */ isolateWide("sign-ins-without-tenant@1", (
   boundedCache<true>({ entriesMax: SIGN_INS_MAX, ttlMs: Number.POSITIVE_INFINITY }),
 );
 
+export const SIGN_IN_HEADER = "Kv-Sign-In-Without-Tenant";
+
 const logRejection = () => warnOnce(`session-store: ${REJECTIONS.bad_name.detail}`);
 
 /** @throws HTTPException 400 if a guard may expect another tenant than the one that a sign-in would join by default */
@@ -38,8 +41,9 @@ export function checkDefaultTenant(exchange: Exchange, tenant: string): void {
 }
 
 /** Call this after a sign-in that neither named nor inherited a tenant. */
-export function noteSignInWithoutTenant(publicId: string): void {
+export function noteSignInWithoutTenant(exchange: Exchange, publicId: string): void {
   withoutTenant.set(publicId, true, 0);
+  exchange.writableHeaders().set(SIGN_IN_HEADER, publicId);
 }
 
 /** Call this in a guard, once it has the response. Only the innermost guard judges a sign-in. */
@@ -51,10 +55,13 @@ export async function rejectHiddenSignIn(
   const setCookies = exchange.res.headers.getSetCookie();
   // A sign-in of the guard's own app inherits its tenant, unless it came before the guard.
   const ownId = claimedPublicId(exchange.createdCookie ?? "");
-  const isHidden = (id: string) => id !== ownId && withoutTenant.get(id, 0);
+  const reportedId = exchange.res.headers.get(SIGN_IN_HEADER);
+  const isHidden = (id: string) => id !== ownId && (id === reportedId || withoutTenant.get(id, 0));
   const hidden = setCookies.filter((header) => isHidden(claimedPublicId(header)));
+  if (hidden.length === 0) return;
   for (const header of hidden) withoutTenant.delete(claimedPublicId(header));
-  if (hidden.length === 0 || exchange.tenant === MAIN_TENANT) return;
+  exchange.writableHeaders().delete(SIGN_IN_HEADER);
+  if (exchange.tenant === MAIN_TENANT) return;
   logRejection();
   rejectAfterRoute(exchange, "bad_name");
   const { headers } = exchange.res;

@@ -47,7 +47,7 @@ export function logBadUpgrade(request: RequestOrigin): void {
 }
 
 const BAD_UPGRADE_DETAIL =
-  "A WebSocket with a session cookie was rejected, because its page has another origin. If the page is yours, or a proxy changes the Host header, list the page's origin in SESSION_ORIGINS or the `origins` option.";
+  "A WebSocket with a session cookie was rejected, because its page has another origin. If the page is yours, or a proxy changes the Host header, list the page's origin in SESSION_ORIGINS or the `origins` option, or admit it with `allowOrigin`.";
 
 function isFromAllowedPage({ url, header }: RequestOrigin, origins: readonly string[]): boolean {
   const origin = header("Origin");

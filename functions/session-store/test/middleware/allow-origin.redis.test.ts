@@ -79,8 +79,9 @@ describe.for(Object.entries(DOORS))("`allowOrigin` of %s", ([, door]) => {
     const failing = (options: object) => door(options).onError((_, c) => c.text("failed", 500));
     const allowOrigin = () => Promise.reject(new Error("lookup"));
     expect(await statusOf(failing({ allowOrigin }), PREVIEW)).toBe(500);
-    const misused = async () => await statusOf(failing({ allowOrigin: true }), ORIGIN);
-    expect(await misused().catch(() => 500)).toBe(500);
+    const warn = spyOnLog("warn");
+    expect(await statusOf(door({ allowOrigin: "*" }), PREVIEW)).toBe(403);
+    expect(warn.mock.calls.flat()).toEqual([expect.stringContaining("is not a function")]);
   });
 });
 

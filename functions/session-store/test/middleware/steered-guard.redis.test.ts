@@ -64,6 +64,9 @@ function build([step, ...rest], app = new Hono()) {
       });
     case "page":
       return end((c) => c.text("page"));
+    case "visitorSignIn":
+      return end((c) =>
+        withSession(c.req.raw, c.env, (visitor) => visitor.signInOrThrow({ userId: "ann" }).then(() => new Response()), { deadlineMs }));
     case "echo":
       return end(async (c) => c.text("", 200, { Seen: "body:" + (await c.req.text()).length }));
     case "signIn":
@@ -264,6 +267,16 @@ describe("a visitor cannot steer the tenant's guard", () => {
 });
 
 describe("the guard of one Worker", () => {
+  it.for([
+    ["optional:north worker optional signIn", 400, undefined],
+    ["withSession:north worker visitorSignIn", 400, undefined],
+    ["optional:north worker optional:main mount signIn", 200, "main"],
+    ["optional:north worker optional:north signIn", 200, "north"],
+  ] as const)("judges the sign-in of another in %s", async ([text, status, tenant]) => {
+    const response = await send(stepsOf(text), { cookie: "" });
+    expect([response.status, response.created?.split("+")[2]]).toEqual([status, tenant]);
+  });
+
   it.for(["GET", "POST"])("leaves a %s its body when it copies it", async (method) => {
     const { seen } = await send(stepsOf("optional:south echo"), {
       cookie: await signIn("north"),
