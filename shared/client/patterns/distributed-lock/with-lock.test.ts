@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { LockLost, LockRefused } from "./lock-errors.ts";
 import { distributedLockApi } from "./methods.ts";
@@ -132,13 +132,43 @@ describe("a grant during which the clock jumps", () => {
     expect(asked[1]).toEqual(asked[0]);
   });
 
-  it("stays in doubt if the service then fails", async ({ expect }) => {
-    const problem = { code: "too_few_nodes", status: 503, retryable: true, outcome: "not_applied" };
-    const { service } = serviceWith({ acquire: [grantAndJump, () => json(problem, 503)] });
+  const RELEASE = { url: expect.stringContaining("/hose/release"), body: { lease: "l" } };
+
+  it.for([
+    { code: "too_few_nodes", status: 503, retryable: true, outcome: "not_applied" },
+    { code: "rate_limited", status: 429, retryable: true },
+    { code: "unauthorized", status: 401, retryable: false },
+  ])("is released, and stays in doubt, after $code", async (problem, { expect }) => {
+    const { service, asked } = serviceWith({
+      acquire: [grantAndJump, () => json(problem, problem.status)],
+    });
     await expect(withLock(service, OPTIONS, () => {}, Infinity)).rejects.toMatchObject({
       ...problem,
       outcome: "unknown",
     });
+    expect(asked.at(-1)).toEqual(RELEASE);
+  });
+
+  it("is no longer in doubt once the lock reports another holder", async ({ expect }) => {
+    const deadlock = () => json({ code: "deadlock", status: 409, retryable: false }, 409);
+    const { service } = serviceWith({ acquire: [grantAndJump, deadlock] });
+    const error = await withLock(service, OPTIONS, () => {}, Infinity).catch((reason) => reason);
+    expect([error.code, error.outcome]).toEqual(["deadlock", undefined]);
+  });
+
+  it.for(["pause", "retry"])("is released on an abort during the %s", async (step, { expect }) => {
+    const caller = new AbortController();
+    const abortDuring = (current: string) => {
+      if (current === step) caller.abort("left");
+      return 0;
+    };
+    const { service, asked } = serviceWith({
+      acquire: [grantAndJump, () => new Promise(() => abortDuring("retry"))],
+    });
+    const pausing = { ...service, random: () => abortDuring("pause") };
+    const options = { ...OPTIONS, signal: caller.signal };
+    await expect(withLock(pausing, options, () => {}, Infinity)).rejects.toBe("left");
+    expect(asked.slice(step === "pause" ? 1 : 2)).toEqual([RELEASE]);
   });
 });
 
