@@ -75,6 +75,7 @@ describe("browsers of other origins", () => {
       expect(headers.get("Access-Control-Expose-Headers")?.split(", ")).toEqual(
         expect.arrayContaining([
           "ETag",
+          "Date",
           "Retry-After",
           "RateLimit",
           "RateLimit-Policy",
