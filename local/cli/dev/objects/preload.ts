@@ -3,7 +3,7 @@
  * Node loads this before a framework's dev server. It registers the Worker's Durable Object classes and consumers as
  * its entry would, but with stubs that send each call to the Worker that `dev` runs.
  */
-import { declaredGroups } from "../../../../shared/config/consumer-groups.ts";
+import { declaredGroups, declaredPartitions } from "../../../../shared/config/consumer-groups.ts";
 import { registerClass, toClassName } from "../../../../shared/config/exported-objects.ts";
 import { useProxyState } from "./proxy-state.ts";
 import {
@@ -36,7 +36,10 @@ async function send(call: ObjectCall): Promise<unknown> {
 }
 
 if (proxyState !== undefined) useProxyState(proxyState);
-for (const [topic, names] of groups) declaredGroups.set(topic, names);
+for (const [topic, names, partitions] of groups) {
+  declaredGroups.set(topic, names);
+  declaredPartitions.set(topic, partitions ?? undefined);
+}
 for (const binding of bindings) {
   // A WebSocket cannot be relayed. Without one, a waiting call falls back to RPC.
   const members = { id: undefined, fetch: async () => new Response(null, { status: 501 }) };

@@ -1,5 +1,5 @@
 /** @module Runs in the Worker that `dev` starts beside a framework's dev server, and makes the calls that `preload.ts` sends. */
-import { declaredGroups } from "../../../../shared/config/consumer-groups.ts";
+import { declaredGroups, declaredPartitions } from "../../../../shared/config/consumer-groups.ts";
 import { exportedNamespace } from "../../../../shared/config/exported-objects.ts";
 import { decode, encode, hashSecret, type ObjectCall, SECRET_HEADER } from "./wire.ts";
 
@@ -17,7 +17,15 @@ export function withRelay(worker: Worker, secretHash: string): Worker {
     async fetch(request, env, context) {
       if ((await hashSecret(request.headers.get(SECRET_HEADER) ?? "")) !== secretHash)
         return worker.fetch(request, env, context);
-      if (request.method === "GET") return Response.json([...declaredGroups]);
+      if (request.method === "GET") {
+        return Response.json(
+          [...declaredGroups].map(([topic, names]) => [
+            topic,
+            names,
+            declaredPartitions.get(topic),
+          ]),
+        );
+      }
       const [binding, name, method, args] = decode(await request.json()) as ObjectCall;
       try {
         const namespace = env[binding] ?? exportedNamespace<Namespace>(binding);

@@ -55,8 +55,12 @@ export interface Relay {
   /** The folder in which the dev server's platform proxy keeps its state. */
   readonly proxyState: string | undefined;
   readonly bindings: readonly string[];
-  /** The consumer groups that a send must wake, by topic. */
-  readonly groups: readonly (readonly [topic: string, groups: readonly string[]])[];
+  /** The consumer groups that a send must wake, and the declared number of partitions, by topic. */
+  readonly groups: readonly (readonly [
+    topic: string,
+    groups: readonly string[],
+    partitions: number | null,
+  ])[];
 }
 
 export type ObjectCall = readonly [binding: string, name: string, method: string, args: unknown[]];
