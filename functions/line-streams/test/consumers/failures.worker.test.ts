@@ -99,6 +99,14 @@ describe("a topic's definition in `consumers`", () => {
     expect((await call("GET", name)).body).toMatchObject({ partitions: 1 });
   });
 
+  it("keeps its partitions while WEBHOOKS is malformed", async ({ expect }) => {
+    const name = `defined-${crypto.randomUUID()}`;
+    consumers({ [name]: { partitions: 1, g() {} } });
+    const broken = patterns({ ...env, WEBHOOKS: "[" }, { tenant: "test" });
+    await broken.request("PUT /line-streams/topics/{topic}", { path: { topic: name }, body: {} });
+    expect((await call("GET", name)).body).toMatchObject({ partitions: 1 });
+  });
+
   it("keeps the partitions of a webhook, for its tenant only", async ({ expect }) => {
     const topic = `defined-${crypto.randomUUID()}`;
     const webhook = { tenant: "test", topic, group: "g", partitions: 2 };
