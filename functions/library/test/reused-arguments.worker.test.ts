@@ -81,6 +81,26 @@ const WRITES: Record<string, Write> = {
   },
 };
 
+interface NameListing {
+  create(kv: Kv, name: string): Promise<unknown>;
+  list(kv: Kv, options: { prefix: string }): AsyncIterable<{ name: string | null }>;
+}
+
+const NAME_LISTINGS: Record<string, NameListing> = {
+  stores: {
+    create: (kv, name) => kv.store(name).set("a", 1),
+    list: (kv, options) => kv.stores(options),
+  },
+  topics: {
+    create: (kv, name) => kv.topic(name).send(1),
+    list: (kv, options) => kv.topics(options),
+  },
+  leaderboards: {
+    create: (kv, name) => kv.leaderboard(name, BOARD).submit("a", 1),
+    list: (kv, options) => kv.leaderboards(options),
+  },
+};
+
 const NAMES = {
   plain: newName,
   escaped: () => `${newName()}/é`,
@@ -154,6 +174,52 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, connect]) => {
         expect(await withList(id, (ids) => group.discard({ ids }))).toEqual({ discarded: 0 });
       }
     });
+  });
+
+  it.for(Object.entries(NAME_LISTINGS))(
+    "%s keeps its prefix on later pages",
+    async ([, listing]) => {
+      const [kv, prefix] = [connect(), newName()];
+      const names = [`${prefix}-a`, `${prefix}-b`];
+      for (const name of names) await listing.create(kv, name);
+      const options = { prefix, limit: 1 };
+      const pages = listing.list(kv, options);
+      options.prefix = newName();
+      expect(new Set((await all(pages)).map(({ name }) => name))).toEqual(new Set(names));
+      await expect(listing.list(kv, { prefix: 1 as never })).rejects.toThrow("prefix must be");
+    },
+  );
+
+  it("retained keeps its start on later pages", async () => {
+    const topic = connect().topic(newName(), { ...TOPIC, partitions: 2 });
+    await topic.sendAll([1, 2, 3, 4].map((payload) => ({ payload, key: `${payload}` })));
+    const since = new Date(Date.now() - 60_000);
+    const pages = topic.retained({ since, limit: 1 });
+    since.setTime(Number.NaN);
+    expect(await all(pages)).toHaveLength(4);
+  });
+
+  it.for(["update", "cached"])(
+    "%s serializes a synchronous result once, at once",
+    async (method) => {
+      const kv = connect();
+      const [store, id] = [kv.store(newName()), newName()];
+      const value = { to: "ann", toJSON: vi.fn((): Value => ({ to: value.to })) };
+      const compute = () => {
+        // The earliest moment at which another call's callback can run.
+        queueMicrotask(() => Object.assign(value, { to: "bob" }));
+        return value;
+      };
+      await (method === "update" ? store.update(id, compute) : kv.cached(id, compute));
+      const stored = method === "update" ? store.get(id) : kv.cached(id, () => "not cached");
+      expect(await stored).toEqual({ to: "ann" });
+      expect(value.toJSON).toHaveBeenCalledOnce();
+    },
+  );
+
+  it("kv.request rejects an input that it cannot read, and does not throw", async () => {
+    const pending = connect().request("GET /line-streams/topics", null as never);
+    await expect(pending).rejects.toThrow(TypeError);
   });
 });
 

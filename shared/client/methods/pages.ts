@@ -8,8 +8,8 @@ import type { CallOptions } from "../call/call-types.ts";
  * `await` it for the first page, or iterate with `for await` over the entries of all pages.
  *
  * Keep going until `cursor` is `null`, even after an empty page: a scan may have found nothing yet, or the deadline may
- * have passed while it skipped deleted and expired keys. To delete everything, you can also keep reading and deleting the
- * first page.
+ * have passed while it skipped deleted and expired keys. That also applies when you delete what you list: an empty first
+ * page does not mean that nothing is left.
  */
 export interface Pages<Page, Entry> extends Promise<Page>, AsyncIterable<Entry> {}
 
