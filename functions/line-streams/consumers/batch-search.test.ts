@@ -45,8 +45,14 @@ it.for([
 
 it("stops searching when an outage begins halfway", async () => {
   const { calls, done, retried } = await search((_, call) => (call === 2 ? null : "unknown"));
-  expect([done, retried.map(({ length }) => length)]).toEqual([[0], [1, 1, 97]]);
-  expect(calls.length).toBeLessThan(15);
+  expect([done, retried.map(({ length }) => length)]).toEqual([[0], [...Array(9).fill(1), 90]]);
+  expect(calls.length).toBeLessThan(30);
+});
+
+it("does not take a run of bad messages for an outage once a call has succeeded", async () => {
+  const isBad = (item: number) => item % 10 > 4;
+  const { done } = await search((items) => (items.some(isBad) ? "unknown" : null));
+  expect(done).toEqual(BATCH.filter((item) => !isBad(item)));
 });
 
 it("does not take many permanent failures for an outage", async () => {

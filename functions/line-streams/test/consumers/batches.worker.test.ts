@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, it, onTestFinished, vi } from "vitest"
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { KvError } from "../../../../shared/client/problem.ts";
 import { BATCH_BYTES_MAX, batchMemory } from "../../consumers/batch-memory.ts";
+import { CrashIsolation } from "../../consumers/crash-isolation.ts";
 import {
   type ConsumedBatchMessage,
   consumers,
@@ -77,7 +78,7 @@ describe("a call of handleAll", () => {
     const [shrink, renew] = [vi.spyOn(batchMemory, "shrink"), vi.spyOn(batchMemory, "renew")];
     const own = (spy: { mock: { calls: [string, number][] } }) =>
       spy.mock.calls.filter(([id]) => id === objectId).map(([, value]) => value);
-    await topic.send("1234");
+    await topic.send("12é");
     await until(() => own(reserve).length >= 2);
     expect([calls, own(renew).length > 0]).toEqual([[], true]);
     isFull = false;
@@ -129,7 +130,7 @@ describe("a call of handleAll", () => {
       Array(5).fill([]),
     );
     expect(await deadPayloads()).toEqual([]);
-    await until(() => logged.join().includes("lower batchSize"));
+    await until(() => logged.join().includes("lower batchSize. TimeoutError: The handler"));
   });
 
   it("keeps its messages while it runs, and is aborted only when it has lost all of them", async ({
@@ -158,6 +159,91 @@ describe("a call of handleAll", () => {
     open();
     await until(() => logged.join().includes("The same goes for 1 more of its batch"));
   });
+});
+
+describe("no delivery is used up", () => {
+  it("by a crash between the fetch and the call", async ({ expect }) => {
+    const { admit } = CrashIsolation.prototype;
+    let isInterrupted = false;
+    vi.spyOn(CrashIsolation.prototype, "admit").mockImplementation(function (
+      this: CrashIsolation,
+      ...given
+    ) {
+      if (isInterrupted || given[0].length !== 37) return admit.apply(this, given);
+      isInterrupted = true;
+      return new Promise(() => {});
+    });
+    const { topic, object, sizes, restart, drained, deadPayloads } = createBatchedTopic({
+      maxDeliveries: 1,
+    });
+    await topic.sendAll(numbered(37));
+    await until(() => isInterrupted);
+    await runInDurableObject(object(), (_, state) => state.abort()).catch(() => {});
+    await restart();
+    await drained();
+    expect([sizes(), await deadPayloads()]).toEqual([[37], []]);
+  });
+
+  it("by a pause, which ends a search", async ({ expect }) => {
+    const { open, pass } = gate();
+    const { topic, group, calls, sizes, drained, deadPayloads } = createBatchedTopic({
+      maxDeliveries: 1,
+      handleAll: () => calls.length === 1 && pass().then(() => Promise.reject(new Error("Down"))),
+    });
+    const release = vi.spyOn(CrashIsolation.prototype, "release");
+    await topic.sendAll(numbered(31));
+    await until(() => calls.length === 1);
+    await group.pause();
+    open();
+    await until(() => release.mock.calls.some(({ length }) => length === 31));
+    expect(sizes()).toEqual([31]);
+    await group.resume();
+    await drained();
+    expect([sizes(), await deadPayloads()]).toEqual([[31, 31], []]);
+  });
+
+  it("by a RetryAfterError for last deliveries, which wait for it", async ({ expect }) => {
+    const handleAll = () => Promise.reject(new RetryAfterError("Later", HOUR_MS));
+    const batched = createBatchedTopic({ maxDeliveries: 1, handleAll });
+    const sentAtMs = Date.now();
+    await batched.topic.sendAll(numbered(30));
+    await until(() => logged.join().includes("30 messages is postponed"));
+    expect([batched.sizes(), await batched.deadPayloads()]).toEqual([[30], []]);
+    expect((await dueTimes(batched))[0]).toBeGreaterThanOrEqual(sentAtMs + HOUR_MS);
+  });
+
+  it("by a handler that returns when it is aborted in a Redis outage", async ({ expect }) => {
+    const original = globalThis.fetch;
+    let isDown = false;
+    vi.spyOn(globalThis, "fetch").mockImplementation((...given) =>
+      isDown ? Promise.reject(new TypeError("Network connection lost.")) : original(...given),
+    );
+    const { topic, calls, drained } = createBatchedTopic({
+      visibilityMs: 3_000,
+      maxDeliveries: 1,
+      async handleAll(_messages, _env, signal) {
+        isDown = calls.length === 1;
+        while (isDown && !signal.aborted) await scheduler.wait(10);
+        isDown = false;
+      },
+    });
+    await topic.sendAll(numbered(10));
+    await until(() => calls.length === 2);
+    await drained();
+    expect(calls[1]).toHaveLength(10);
+  });
+});
+
+it("keeps the text of a batch's error out of the log if there is an onError", async ({
+  expect,
+}) => {
+  const { topic } = createBatchedTopic({
+    handleAll: ({ length }) => length > 1 && Promise.reject(new RangeError("ada@example.com")),
+    onError() {},
+  });
+  await topic.sendAll(numbered(2));
+  await until(() => logged.join().includes("lower batchSize. RangeError"));
+  expect(logged.join()).not.toContain("ada@");
 });
 
 describe("a bad message", () => {
@@ -205,7 +291,7 @@ describe("a bad message", () => {
         runInDurableObject(object(), (_, { storage }) =>
           [...storage.kv.list()].map(([key]) => key),
         );
-      await until(async () => !(await readKeys()).some((key) => key.includes("deliveries")));
+      await until(async () => !/deliveries|refund/.test((await readKeys()).join()));
     },
   );
 });
@@ -237,6 +323,21 @@ describe("an outage of the destination", () => {
     // Each is due at the group's age of two backoffs, plus the latency of its request.
     const dues = (await dueTimes(batched)).map((atMs) => Math.round((atMs - Date.now()) / 60_000));
     expect(dues).toEqual(Array(4).fill(30));
+  });
+
+  it("makes messages that got a RetryAfterError of their own due together", async ({ expect }) => {
+    const onError = vi.fn();
+    const atMs = Date.now() + 20 * HOUR_MS;
+    const batched = createBatchedTopic({
+      handleAll: (all) => all.map(({ fail }) => fail(new RetryAfterError("Later", new Date(atMs)))),
+      onError,
+    });
+    await batched.topic.sendAll(numbered(8));
+    await until(() => onError.mock.calls.length === 8);
+    const dues = await dueTimes(batched);
+    expect(Math.min(...dues)).toBeGreaterThanOrEqual(atMs);
+    // They differ by the latency of their requests. Random jitter would spread them over two hours.
+    expect(Math.max(...dues) - Math.min(...dues)).toBeLessThan(60_000);
   });
 
   const storeDown = {
@@ -304,7 +405,7 @@ describe("on the Free plan", () => {
     expect(plan.rejected).toBe(0);
   });
 
-  it.for(["throws", "hides", "fails"] as const)(
+  it.for(["throws", "hides", "fails", "fails and hides"] as const)(
     "a handler with a request per message that %s the limit's error loses nothing",
     async (style, { expect }) => {
       const done = new Set<unknown>();
@@ -317,6 +418,7 @@ describe("on the Free plan", () => {
               done.add(payload);
             } catch (error) {
               if (style === "fails") fail(error);
+              else if (style === "fails and hides") fail(new Error("Not saved"));
               else throw style === "throws" ? error : new Error("Not saved");
             }
           }

@@ -15,7 +15,7 @@ import { nestedErrors } from "../../problem.ts";
 import { RetryAfterError } from "./failure.ts";
 
 /** A requested delay grows by up to this fraction, so that a backlog does not return all at once. */
-const RETRY_AFTER_JITTER = 0.1;
+export const RETRY_AFTER_JITTER = 0.1;
 
 /** The backoff after a failed delivery: it doubles each time, up to an hour. */
 export function retryDelayMs(retryMs: number, deliveries: number): number {
