@@ -107,6 +107,14 @@ describe("a call of handleAll", () => {
     expect(calls.slice(1)).toMatchObject([[{ payload: 1, deliveries: 2 }]]);
   });
 
+  it("logs a failure that is reported after it has returned", async ({ expect }) => {
+    const { topic, calls, drained } = createBatchedTopic();
+    await topic.send("late");
+    await drained();
+    calls[0]?.[0]?.fail(new Error("Not saved"));
+    expect(logged).toEqual([expect.stringMatching(/after handleAll had returned.*Not saved/)]);
+  });
+
   it("has one timeout and one signal, and what it changes does not reach the next call", async ({
     expect,
   }) => {
