@@ -8,7 +8,7 @@ curl -s -X POST "$URL/leaderboard/boards/demo/scores" -H "Authorization: Bearer 
 # prints: {"applied":true,"previous":null,"score":1200,"rank":1,"total":1}
 
 curl -s "$URL/leaderboard/boards?prefix=demo" -H "Authorization: Bearer $KEY"
-# prints: {"boards":[{"board":"demo"}],"cursor":null}
+# prints: {"boards":[{"board":"demo"}],"cursor":…}
 
 curl -s -X POST "$URL/leaderboard/boards/demo/scores/batch" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d '{"scores":[{"member":"bob","score":1500},{"member":"cid","score":1200},{"member":"ann","score":900}]}'
 # prints: {"results":[{"applied":true,"previous":null,"score":1500,"rank":1,"total":2},{"applied":true,"previous":null,"score":1200,"rank":3,"total":3},{"applied":false,"previous":1200,"score":1200,"rank":2,"total":3}]}

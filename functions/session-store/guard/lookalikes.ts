@@ -5,6 +5,7 @@
  */
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
+import { claimedTenants } from "../cookie.ts";
 import { tokenHash } from "../tokens.ts";
 import { fingerprint, type GuardedRequest } from "./guard-header.ts";
 
@@ -27,10 +28,14 @@ const listed = /* @__PURE__ */ isolateWide("guard-lookalikes@1", () =>
   }),
 );
 
-/** Without `CF-Ray`, it takes all the headers to tell most requests apart. `bodyLimit` changes none of them. */
+/**
+ * Without `CF-Ray` or a session cookie, it takes all the headers to tell most requests apart. Otherwise fewer are better,
+ * because the app may add one.
+ */
 function keyOf(headers: GuardedRequest["headers"]): string {
-  const hasRay = headers.get("CF-Ray") !== null;
-  return hasRay || !(headers instanceof Headers)
+  const isDistinct =
+    headers.get("CF-Ray") !== null || claimedTenants(headers.get("Cookie") ?? "").length > 0;
+  return isDistinct || !(headers instanceof Headers)
     ? fingerprint(headers)
     : tokenHash(JSON.stringify([...headers]));
 }
