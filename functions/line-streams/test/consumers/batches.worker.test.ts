@@ -111,8 +111,8 @@ describe("a call of handleAll", () => {
     const { topic, calls, drained } = createBatchedTopic();
     await topic.send("late");
     await drained();
-    calls[0]?.[0]?.fail(new Error("Not saved"));
-    expect(logged).toEqual([expect.stringMatching(/after handleAll had returned.*Not saved/)]);
+    for (const _twice of [1, 2]) calls[0]?.[0]?.fail(new Error("Not saved"));
+    expect(logged).toEqual([expect.stringMatching(/handleAll had returned.*Not saved/)]);
   });
 
   it("has one timeout and one signal, and what it changes does not reach the next call", async ({
@@ -220,25 +220,65 @@ describe("no delivery is used up", () => {
     expect((await dueTimes(batched))[0]).toBeGreaterThanOrEqual(sentAtMs + HOUR_MS);
   });
 
-  it("by a handler that returns when it is aborted in a Redis outage", async ({ expect }) => {
+  /** Makes every request fail while `isDown` is set. */
+  function failingRedis() {
     const original = globalThis.fetch;
-    let isDown = false;
+    const outage = { isDown: false };
     vi.spyOn(globalThis, "fetch").mockImplementation((...given) =>
-      isDown ? Promise.reject(new TypeError("Network connection lost.")) : original(...given),
+      outage.isDown
+        ? Promise.reject(new TypeError("Network connection lost."))
+        : original(...given),
     );
-    const { topic, calls, drained } = createBatchedTopic({
+    return outage;
+  }
+
+  it.for(["returns", "throws"])(
+    "by a handler that %s when it is aborted in a Redis outage",
+    async (ending, { expect }) => {
+      const outage = failingRedis();
+      const { topic, calls, sizes, drained, deadPayloads } = createBatchedTopic({
+        visibilityMs: 3_000,
+        maxDeliveries: 1,
+        async handleAll(_messages, _env, signal) {
+          outage.isDown = calls.length === 1;
+          while (outage.isDown && !signal.aborted) await scheduler.wait(10);
+          outage.isDown = false;
+          if (ending === "throws") signal.throwIfAborted();
+        },
+      });
+      await topic.sendAll(numbered(4));
+      await until(() => calls.length > 1);
+      await drained();
+      // Alone, the delivery counts, so a batch that always loses its messages does not return forever.
+      expect([sizes(), await deadPayloads()]).toEqual([[4, 1, 1, 1, 1], []]);
+    },
+  );
+
+  it("if Redis is still down when the aborted handler's messages are given back", async ({
+    expect,
+  }) => {
+    const outage = failingRedis();
+    const { release } = CrashIsolation.prototype;
+    const refund = vi.spyOn(CrashIsolation.prototype, "refundAtNextFetch");
+    vi.spyOn(CrashIsolation.prototype, "release").mockImplementation(function (
+      this: CrashIsolation,
+      ...given: Parameters<typeof release>
+    ) {
+      if (given.length === 3) outage.isDown = false;
+      release.apply(this, given);
+    });
+    const { topic, calls, sizes, drained, deadPayloads } = createBatchedTopic({
       visibilityMs: 3_000,
       maxDeliveries: 1,
       async handleAll(_messages, _env, signal) {
-        isDown = calls.length === 1;
-        while (isDown && !signal.aborted) await scheduler.wait(10);
-        isDown = false;
+        outage.isDown = calls.length === 1;
+        while (outage.isDown && !signal.aborted) await scheduler.wait(10);
       },
     });
-    await topic.sendAll(numbered(10));
-    await until(() => calls.length === 2);
+    await topic.sendAll(numbered(3));
+    await until(() => refund.mock.calls.length > 0);
     await drained();
-    expect(calls[1]).toHaveLength(10);
+    expect([sizes(), await deadPayloads()]).toEqual([[3, 1, 1, 1], []]);
   });
 });
 
