@@ -10,6 +10,7 @@ import {
   PermanentError,
   RetryAfterError,
 } from "../../consumers/index.ts";
+import type { Delivery } from "../../poll.ts";
 import { createBatchedTopic, limitSubrequests, numbered } from "./batch-fixture.ts";
 import { gate, redis, until } from "./fixture.ts";
 
@@ -262,10 +263,10 @@ describe("no delivery is used up", () => {
     const refund = vi.spyOn(CrashIsolation.prototype, "refundAtNextFetch");
     vi.spyOn(CrashIsolation.prototype, "release").mockImplementation(function (
       this: CrashIsolation,
-      ...given: Parameters<typeof release>
+      ...given: readonly Delivery[]
     ) {
       if (given.length === 3) outage.isDown = false;
-      release.apply(this, given);
+      release.call(this, ...given);
     });
     const { topic, calls, sizes, drained, deadPayloads } = createBatchedTopic({
       visibilityMs: 3_000,
