@@ -71,7 +71,8 @@ describe("boards over HTTP", () => {
     while (cursor !== null) {
       const query: string = `?prefix=${prefix}&limit=2&cursor=${cursor}`;
       const page = await call("GET", query);
-      expect(page.body.boards.length > 0 || page.body.cursor === null).toBe(true);
+      // A page can be empty, if other tests have filled Redis.
+      expect(page.body.boards.length).toBeLessThanOrEqual(2);
       listed.push(...page.body.boards.map(({ board }: { board: string }) => board));
       cursor = page.body.cursor;
     }
