@@ -73,6 +73,7 @@ export async function readCurlExamples(page: string): Promise<readonly PageLine[
     const pattern = printed
       .replace(/[.*+?^${}()|[\]\\]/g, "\\$&")
       .replaceAll("\\[…\\]", "\\[[^\\]]*\\]")
+      .replaceAll('"cursor":…', '"cursor":(?:null|"[^"]+")')
       .replaceAll("…", '[^"{}]+');
     return { command, printed: new RegExp(`^${pattern}$`) };
   });
