@@ -23,7 +23,6 @@ beforeAll(async () => {
   const source = 'export { app as default, LockServer } from "./observed-app.ts";';
   const app = {
     ...moduleWorker(await bundleSource(source, { dir: import.meta.dirname })),
-    compatibilityFlags: ["enable_request_signal"],
     bindings: {
       INSTANCE: `gone-lock-${Date.now()}`,
       UPSTASH_REDIS_REST_URL: url,

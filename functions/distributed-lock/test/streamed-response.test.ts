@@ -77,7 +77,6 @@ let address: URL;
 beforeAll(async () => {
   const app = {
     ...moduleWorker(await bundleSource(APP, { dir: import.meta.dirname })),
-    compatibilityFlags: ["enable_request_signal"],
     durableObjects: {
       LOCK_SERVER: { className: "LockServer", useSQLite: true },
       SSTABLE_STORE: { className: "SstableStore", useSQLite: true },

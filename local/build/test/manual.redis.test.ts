@@ -63,7 +63,6 @@ beforeAll(async () => {
   const { code } = await installed.bundle("index.js");
   const app = {
     ...moduleWorker(code),
-    compatibilityFlags: ["enable_request_signal"],
     bindings: { ...inject("workerBindings"), INSTANCE: `manual-${crypto.randomUUID()}` },
     kvNamespaces: ["SETTINGS"],
     additionalUnboundDurableObjects: [...OBJECTS, "StreamMonitor"].map((className) => ({

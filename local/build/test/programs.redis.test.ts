@@ -30,7 +30,6 @@ async function startWorker(code: string, API_KEYS: string): Promise<string> {
   const bundle = await installed.bundle("orders.ts");
   const app = {
     ...moduleWorker(bundle.code),
-    compatibilityFlags: ["enable_request_signal"],
     bindings: {
       ...inject("workerBindings"),
       INSTANCE: `programs-${crypto.randomUUID()}`,

@@ -14,7 +14,7 @@ import { HONO_MIN } from "../project/version-checks.ts";
 export const PORT = 8800;
 
 /** The Wrangler version range, and the oldest Node that it supports. */
-export const WRANGLER = { range: "^4.173.1", node: "22.19" } as const;
+export const WRANGLER = { range: "^4.177.0", node: "22.19" } as const;
 export const NODE_RANGE = "^24.24.0";
 export const HONO_RANGE: string = `^${HONO_MIN}`;
 
@@ -22,7 +22,7 @@ export const HONO_RANGE: string = `^${HONO_MIN}`;
 export const TEST_TOOLS = { "@types/node": "^24.19.2", vitest: "^5.1.1" } as const;
 
 /** The types that `TSCONFIG` names. */
-export const WORKER_TYPES = { "@cloudflare/workers-types": "^5.20261208.1" } as const;
+export const WORKER_TYPES = { "@cloudflare/workers-types": "^5.20261217.1" } as const;
 
 export const SCRIPTS = {
   dev: "edge-kv-patterns dev",
@@ -126,10 +126,9 @@ export function wranglerToml({ name, main, objects, isFromScratch }: NewConfig):
   const bindings = `bindings = [${hasHub ? '{ name = "METRICS_HUB", class_name = "MetricsHub" }' : ""}]`;
   return `name = "${name}"
 main = "${main}"
-compatibility_date = "2026-10-23"
-# enable_request_signal aborts request.signal when the visitor disconnects.
+compatibility_date = "2026-12-01"
 # ${PUBLIC_FETCH_FLAG} lets the Worker fetch other Workers in your zone or workers.dev account.
-compatibility_flags = ["enable_request_signal", "${PUBLIC_FETCH_FLAG}"]
+compatibility_flags = ["${PUBLIC_FETCH_FLAG}"]
 ${isFromScratch ? WITHOUT_NAMES : ""}
 [vars]
 # Keeps rate limits and locks in Durable Objects, even if you add Redis for another pattern.

@@ -7,7 +7,7 @@ import {
 } from "miniflare";
 
 /** The date in `wrangler.toml`. A test that depends on a particular date sets its own. */
-export const COMPATIBILITY_DATE = "2026-10-23";
+export const COMPATIBILITY_DATE = "2026-12-01";
 
 /** Options for `startMiniflare` that discard the Workers' logs. */
 export const QUIET = { handleStructuredLogs: () => {} };

@@ -106,11 +106,7 @@ function startWorker(
   const worker = {
     ...moduleWorker(code),
     name: "observed",
-    compatibilityFlags: [
-      "enable_request_signal",
-      "no_nodejs_global_timers",
-      "global_fetch_strictly_public",
-    ],
+    compatibilityFlags: ["no_nodejs_global_timers", "global_fetch_strictly_public"],
     bindings: { ...bindings, ...stores },
     durableObjects: Object.fromEntries(classes),
   };
