@@ -27,10 +27,11 @@ const scriptAsText: Plugin = {
   },
 };
 
-/** These install real frameworks and client generators, so they run only on request, as in `npm run nightly`. */
+/** These install real frameworks and client generators, or wait for minutes, so they run only on request, as in `npm run nightly`. */
 const UNREQUESTED = [
   ...(process.env["FRAMEWORKS"] ? [] : ["local/build/test/frameworks/**"]),
   ...(process.env["GENERATED_CLIENTS"] ? [] : ["local/build/test/generated-clients/**"]),
+  ...(process.env["SLOW_REHEARSALS"] ? [] : ["local/testing/runbooks/test/slow/**"]),
 ];
 const OMITTED = process.env["OMIT_EXHAUSTIVE"] ? EXHAUSTIVE_FILES : [];
 /** The tests of an example run in its own folder, against the installed package. */
@@ -64,6 +65,7 @@ const END_TO_END = [
   "loadtest/scenarios/hot-key/measure.test.ts",
   "loadtest/torture/run-torture.test.ts",
   "local/cli/{start,costs/main,dev/bare-wrangler/wrangler-dev,exec/exec,smoke/smoke}.test.ts",
+  "local/testing/runbooks/test/**/*.test.ts",
   "local/testing/{pages/readme-examples,runner/rerun,runner/worker-config}.test.ts",
   "local/testing/released/{current-names,stored-data}.test.ts",
   "local/stack/{neon,redis}-http/cli.test.ts",
