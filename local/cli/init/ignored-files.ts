@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { posix } from "node:path";
 import { shellQuote } from "../../command-support/suggest-command.ts";
-import { formatSection, type Plan } from "./plan.ts";
+import { formatSection, type Plan, type WrittenPaths } from "./plan.ts";
 
 const SECRETS_FILE = ".dev.vars";
 
@@ -31,18 +31,27 @@ function askGit(folder: string, path: string): boolean | undefined {
 }
 
 /**
- * Returns the paragraphs that warn about files that other checkouts would lack. There are none without Git, or
- * outside a repository.
- *
- * @param paths relative to `folder`
+ * Returns the paragraphs that warn about files and edits that other checkouts would lack. There are none without Git,
+ * or outside a repository. Only new files are safe to commit: users may ignore their own because they hold secrets.
  */
-export function adviseOnIgnoredFiles(folder: string, paths: readonly string[]): string[] {
-  const { status, stdout } = spawnSync("git", ["check-ignore", "--stdin", "-z"], {
-    cwd: folder,
-    input: paths.join("\0"),
-    encoding: "utf8",
-  });
-  if (status !== 0) return [];
-  const heading = `Git ignores these files in ${folder}, so other checkouts would lack them. Narrow the rule that ignores them, or add them with git add --force:`;
-  return [formatSection(heading, stdout.split("\0").filter(Boolean).map(shellQuote))];
+export function adviseOnIgnoredFiles(folder: string, { created, edited }: WrittenPaths): string[] {
+  const advise = (paths: readonly string[], heading: string) => {
+    const { status, stdout } = spawnSync("git", ["check-ignore", "--stdin", "-z"], {
+      cwd: folder,
+      input: paths.join("\0"),
+      encoding: "utf8",
+    });
+    if (status !== 0) return [];
+    return [formatSection(heading, stdout.split("\0").filter(Boolean).map(shellQuote))];
+  };
+  return [
+    ...advise(
+      created,
+      `Git ignores these new files in ${folder}, so other checkouts would lack them. Add them with git add --force, or narrow the rule so that it no longer matches them:`,
+    ),
+    ...advise(
+      edited,
+      `Git ignores these changed files in ${folder}. They may hold secrets, so do not commit them. If other checkouts create them from a template, repeat the changes there:`,
+    ),
+  ];
 }

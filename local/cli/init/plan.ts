@@ -17,6 +17,8 @@ interface ManualStep {
   readonly isRequired: boolean;
 }
 
+export type WrittenPaths = Readonly<Record<"created" | "edited", readonly string[]>>;
+
 /** Paths are relative to the project's folder, with `/`. */
 export class Plan {
   readonly folder: string;
@@ -67,8 +69,11 @@ export class Plan {
   }
 
   /** The files that `carryOut` creates or changes. */
-  writtenPaths(appliesEdits: boolean): string[] {
-    return [...this.#newFiles.keys(), ...(appliesEdits ? this.#edits.keys() : [])];
+  writtenPaths(appliesEdits: boolean): WrittenPaths {
+    return {
+      created: [...this.#newFiles.keys()],
+      edited: appliesEdits ? [...this.#edits.keys()] : [],
+    };
   }
 
   /** Writes the files. Returns the paragraphs to print, and whether the Worker needs no further changes. */
