@@ -1,6 +1,6 @@
 /**
  * @module
- * The Durable Objects of the patterns. Export from your Worker those that its patterns need, and declare each in wrangler.toml.
+ * The Durable Objects of the patterns. Export from your Worker those that its patterns need, and declare each in its Wrangler configuration.
  *
  * @example
  * export { LockServer } from "edge-kv-patterns/durable-objects";

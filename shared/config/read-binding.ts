@@ -10,7 +10,7 @@ import { asRecord } from "../kernel/as-record.ts";
 import { parseJson } from "../kernel/json/parse-json.ts";
 import { partNames } from "./split-variables.ts";
 
-/** The `env` of any Worker: its bindings, secrets and variables, named as in wrangler.toml. */
+/** The `env` of any Worker: its bindings, secrets and variables, named as in its Wrangler configuration. */
 export type WorkerEnv = object;
 
 export type Bindings = Readonly<Record<string, unknown>>;

@@ -14,7 +14,7 @@ const METRICS_HUB = objectBinding<MetricsHubStub>("METRICS_HUB");
  * The hub is the only Durable Object that requires a binding, so that a deployment can turn metrics off by omitting it.
  */
 export const HUB_NOT_BOUND_MESSAGE =
-  "METRICS_HUB is not bound. Export and declare the class MetricsHub, and bind it in wrangler.toml or cloudflare.config.ts. If another Worker of this app has it, only bind it, with script_name.";
+  "METRICS_HUB is not bound. Export and declare the class MetricsHub, and bind it in your Wrangler configuration or cloudflare.config.ts. If another Worker of this app has it, only bind it, with script_name.";
 
 /**
  * Returns a factory for stubs of the hub, or null if the hub is not bound. Each use needs a fresh stub, because one

@@ -252,7 +252,7 @@ describe("llms.txt", () => {
         export async function* askModel(_: { signal: AbortSignal }) { yield "Hello"; }`,
     };
     expect(Object.keys(files)).toEqual([
-      "wrangler.toml",
+      "wrangler.jsonc",
       "src/index.ts",
       "src/register.ts",
       "test/worker.test.ts",

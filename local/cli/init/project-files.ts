@@ -110,9 +110,9 @@ declare module "edge-kv-patterns" {
 `;
 
 /** Only for a Worker without code of its own, which might read `constructor.name`. */
-const WITHOUT_NAMES = `# Shortens cold starts. Remove this if your code relies on constructor.name: bundling can rename a class, as to Client2.
-keep_names = false
-`;
+const WITHOUT_NAMES = `
+  // Shortens cold starts. Remove this if your code relies on constructor.name: bundling can rename a class, as to Client2.
+  "keep_names": false,`;
 
 interface NewConfig {
   readonly name: string;
@@ -121,45 +121,45 @@ interface NewConfig {
   readonly isFromScratch: boolean;
 }
 
-export function wranglerToml({ name, main, objects, isFromScratch }: NewConfig): string {
+export function wranglerJsonc({ name, main, objects, isFromScratch }: NewConfig): string {
   const hasHub = objects.includes("MetricsHub");
-  const bindings = `bindings = [${hasHub ? '{ name = "METRICS_HUB", class_name = "MetricsHub" }' : ""}]`;
-  return `name = "${name}"
-main = "${main}"
-compatibility_date = "2026-12-01"
-# ${PUBLIC_FETCH_FLAG} lets the Worker fetch other Workers in your zone or workers.dev account.
-compatibility_flags = ["${PUBLIC_FETCH_FLAG}"]
-${isFromScratch ? WITHOUT_NAMES : ""}
-[vars]
-# Keeps rate limits and locks in Durable Objects, even if you add Redis for another pattern.
-RATE_LIMIT_STORE = "durable-objects"
-LOCK_STORE = "durable-objects"
-
-# Previews inherit no variables. Without its own INSTANCE, a Preview on production's Redis would consume production's messages.
-[previews.vars]
-INSTANCE = "preview"
-RATE_LIMIT_STORE = "durable-objects"
-LOCK_STORE = "durable-objects"
-${hasHub ? `\n[previews.durable_objects]\n${bindings}\n` : ""}
-# Logs errors, but not every invocation: that entry costs more than most calls do.
-[observability]
-enabled = true
-logs.invocation_logs = false
-
-[dev]
-port = ${PORT}
-
-[durable_objects]
-${bindings}
-# By default a busy Durable Object keeps its old code and secrets for up to five minutes after a deploy.
-code_update_strategy = { mode = "immediate" }
-
-${objects.map(declaration).join("\n\n")}
+  const bindings = `"bindings": [${hasHub ? '{ "name": "METRICS_HUB", "class_name": "MetricsHub" }' : ""}]`;
+  return `{
+  "$schema": "node_modules/wrangler/config-schema.json",
+  "name": "${name}",
+  "main": "${main}",
+  "compatibility_date": "2026-12-01",
+  // Lets the Worker fetch other Workers in your zone or workers.dev account.
+  "compatibility_flags": ["${PUBLIC_FETCH_FLAG}"],${isFromScratch ? WITHOUT_NAMES : ""}
+  "vars": {
+    // Keeps rate limits and locks in Durable Objects, even if you add Redis for another pattern.
+    "RATE_LIMIT_STORE": "durable-objects",
+    "LOCK_STORE": "durable-objects"
+  },
+  // Previews inherit no variables. Without its own INSTANCE, a Preview on production's Redis would consume production's messages.
+  "previews": {
+    "vars": {
+      "INSTANCE": "preview",
+      "RATE_LIMIT_STORE": "durable-objects",
+      "LOCK_STORE": "durable-objects"
+    }${hasHub ? `,\n    "durable_objects": { ${bindings} }` : ""}
+  },
+  // Logs errors, but not every invocation: that entry costs more than most calls do.
+  "observability": { "enabled": true, "logs": { "invocation_logs": false } },
+  "dev": { "port": ${PORT} },
+  "durable_objects": {
+    ${bindings},
+    // By default a busy Durable Object keeps its old code and secrets for up to five minutes after a deploy.
+    "code_update_strategy": { "mode": "immediate" }
+  },
+  "exports": {${objects.map(declaration).join(",")}
+  }
+}
 `;
 }
 
 function declaration(object: string): string {
-  return `[exports.${object}]\ntype = "durable-object"\nstorage = "sqlite"`;
+  return `\n    "${object}": { "type": "durable-object", "storage": "sqlite" }`;
 }
 
 export function indexModule(ids: readonly PatternId[]): string {
@@ -168,7 +168,7 @@ export function indexModule(ids: readonly PatternId[]): string {
 ${imports.join("\n")}
 import tooling from "./tooling";
 
-// Durable Objects. wrangler.toml declares each of them.
+// Durable Objects. Your Wrangler configuration declares each of them.
 ${objectExports(ids, ".").join("\n")}
 
 const app = new Hono();

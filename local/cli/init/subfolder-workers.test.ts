@@ -53,6 +53,6 @@ it.for(["./api", "."])(
     expect(init()).toBe(3);
     expect(readdirSync(dir, { recursive: true })).toHaveLength(4);
     expect(init(folder)).toBe(0);
-    expect(read(`${folder}/wrangler.toml`)).toContain("LockServer");
+    expect(read(folder === "." ? "wrangler.jsonc" : "api/wrangler.toml")).toContain("LockServer");
   },
 );
