@@ -177,6 +177,7 @@ export class Coordinator {
     if (this.#deps.rows.metadata.phase !== "ready") return false;
     const isInDoubt = await this.#health.probe(NODE_STATE_MAX_AGE_MS);
     if (isInDoubt) this.#nextRoundInMs = SUSPECT_PROBE_INTERVAL_MS;
+    else await this.#health.findRestored(NODE_STATE_MAX_AGE_MS);
     return isInDoubt;
   }
 
@@ -225,7 +226,7 @@ export class Coordinator {
   }
 
   leave(node: string): StartResult {
-    const rejection = validateLeave(node, this.#ringMembers([]));
+    const rejection = validateLeave(node, this.#ringMembers(this.down()));
     if (rejection !== null) return rejection;
     return this.#startMembershipChange(
       "leave",
@@ -262,6 +263,8 @@ export class Coordinator {
     });
     const result = await this.#pendingRecovery;
     this.#nextRoundInMs = 0;
+    // The nodes have revealed that another coordinator has changed the ring, so the result is based on outdated rows.
+    if (this.#deps.rows.metadata.phase !== "ready") return rejectNotStarted();
     return result.kind === "silent" ? rejectRecovery(result.nodes) : result;
   }
 
@@ -277,7 +280,7 @@ export class Coordinator {
     return this.#pendingEndRing;
   }
 
-  #ringMembers(unresponsive: readonly string[]): RingMembers {
+  #ringMembers(down: readonly string[]): RingMembers {
     const { rows, configured } = this.#deps;
     const last = rows.operations.last();
     return {
@@ -285,7 +288,7 @@ export class Coordinator {
       running: last?.state === "running" ? last : null,
       configured: configured.map(({ id }) => id),
       members: this.members(),
-      down: [...this.down(), ...unresponsive],
+      down,
     };
   }
 

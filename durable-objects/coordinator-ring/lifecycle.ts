@@ -48,6 +48,7 @@ const ALL_PARTITIONS = Array.from({ length: PARTITIONS }, (_, partition) => part
 export async function bootstrapRing(deps: CoordinatorDeps): Promise<boolean> {
   const { rows } = deps;
   const statuses = await readStatuses(deps);
+  reportObstacle(deps, unresponsiveNodes(deps, statuses));
   if (rows.metadata.phase === "clearing") await clearEndedRing(deps, statuses);
   else if (rows.metadata.phase === "founding") await createRing(deps);
   else await recoverOrCreate(deps, statuses);
@@ -74,7 +75,7 @@ async function recoverOrCreate(deps: CoordinatorDeps, statuses: NodeStatuses): P
     case "recover":
       return restoreRing(deps, plan);
     case "create": {
-      const voters = configured.filter(({ role }) => role === "voter").map(({ id }) => id);
+      const voters = votersOf(deps);
       if (voters.length < REPLICAS) {
         return log(
           deps,
@@ -140,17 +141,20 @@ async function createRing(deps: CoordinatorDeps): Promise<void> {
 
 /**
  * Ends the ring once every node has promised to reject the ring's epochs. Until then, nothing is deleted and the ring
- * keeps serving. A node that had not promised would resurrect its records.
+ * keeps serving. A node that had not promised would resurrect its records. It also waits while there are too few voters
+ * for a new ring.
  * @param down nodes that are known to be unavailable
  */
 export async function endRing(deps: CoordinatorDeps, down: readonly string[]): Promise<void> {
   const { rows, nodes, configured } = deps;
   const { phase } = rows.metadata;
   const unavailable = configured.map(({ id }) => id).filter((node) => down.includes(node));
-  if (unavailable.length > 0) return reportWaitingForNodes(deps, unavailable);
+  if (unavailable.length > 0 || votersOf(deps).length < REPLICAS)
+    return reportObstacle(deps, unavailable);
   const statuses = await readStatuses(deps);
   const unresponsive = unresponsiveNodes(deps, statuses);
-  if (unresponsive.length > 0) return reportWaitingForNodes(deps, unresponsive);
+  reportObstacle(deps, unresponsive);
+  if (unresponsive.length > 0) return;
   const promised = [...statuses.values()].flat().map((nodeStatus) => nodeStatus?.promised ?? 0);
   const epoch = Math.max(rows.metadata.epoch, ...promised) + 1;
   rows.setMetadata({ epoch });
@@ -180,11 +184,23 @@ export async function endRing(deps: CoordinatorDeps, down: readonly string[]): P
 const unresponsiveNodes = ({ configured }: CoordinatorDeps, statuses: NodeStatuses) =>
   configured.map(({ id }) => id).filter((node) => !statuses.has(node));
 
-function reportWaitingForNodes({ rows }: CoordinatorDeps, unresponsive: readonly string[]): void {
-  const operation = rows.operations.last();
-  if (operation?.state !== "running") return;
-  const detail = `These nodes are not responding: ${unresponsive.join(", ")}. Start them, or remove them from REDIS_NODES.`;
-  if (operation.detail !== detail) rows.operations.save({ ...operation, detail });
+const votersOf = ({ configured }: CoordinatorDeps) =>
+  configured.filter(({ role }) => role === "voter").map(({ id }) => id);
+
+/** Updates the `detail` of a running bootstrap with what it is waiting for now, if anything. */
+function reportObstacle(deps: CoordinatorDeps, unresponsive: readonly string[]): void {
+  const { operations } = deps.rows;
+  const operation = operations.last();
+  if (operation?.state !== "running" || operation.kind !== "bootstrap") return;
+  const detail = describeBootstrap(votersOf(deps), unresponsive);
+  if (operation.detail !== detail) operations.save({ ...operation, detail });
+}
+
+function describeBootstrap(voters: readonly string[], unresponsive: readonly string[]): string {
+  if (voters.length < REPLICAS)
+    return "A new ring needs three voters in REDIS_NODES. Add an empty database for each missing one.";
+  if (unresponsive.length === 0) return "Deleting all keys.";
+  return `These nodes are not responding: ${unresponsive.join(", ")}. Start them, or give them new, empty databases in REDIS_NODES.`;
 }
 
 /** Deletes the data of a ring that has ended. The next ring begins when all nodes are empty. */
@@ -192,7 +208,6 @@ async function clearEndedRing(deps: CoordinatorDeps, statuses: NodeStatuses): Pr
   const { rows, nodes } = deps;
   if (rows.partitions.length > 0) rows.clearPartitions();
   const unresponsive = unresponsiveNodes(deps, statuses);
-  if (unresponsive.length > 0) reportWaitingForNodes(deps, unresponsive);
   const clearNode = async ([node, nodeStatus]: [
     string,
     readonly (NodePartitionStatus | null)[],

@@ -223,6 +223,8 @@ export async function inspectNode(
   for (const [at, { partition, current }] of rows.entries()) {
     const row = ledger.row(partition);
     if (row.current.epoch !== current.epoch) continue;
+    // The node was reinstated meanwhile, so its reply may predate its latest promise.
+    if (minEpochOf(row.current, node) !== minEpochOf(current, node)) continue;
     const next = applyInspection(row, node, statuses[at]?.promised ?? null);
     if (next !== row) ledger.save(next);
   }

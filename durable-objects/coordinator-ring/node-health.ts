@@ -3,13 +3,17 @@
  * Probes the nodes for liveness and data loss, and stores the results.
  */
 
-import { nodesOf, QUORUM } from "../../shared/protocols/coordinator-ring/configuration.ts";
+import {
+  minEpochOf,
+  nodesOf,
+  QUORUM,
+} from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { isFull } from "../../shared/redis/even-if-full.ts";
 import { applyProbe, nodeTimeoutMs } from "./failure-detector.ts";
 import type { CoordinatorDeps } from "./lifecycle.ts";
 import { inspectNode } from "./maintenance-round.ts";
 import { createLedger } from "./ring-rows.ts";
-import { failureMessage } from "./round-context.ts";
+import { failureMessage, orNull } from "./round-context.ts";
 
 /** A round probes the nodes if the last probe is at least this old. */
 export const PROBE_INTERVAL_MS = 1_000;
@@ -20,6 +24,7 @@ export class NodeHealthMonitor {
   readonly #deps: HealthDeps;
   readonly #fullNodes = new Set<string>();
   #probedAtMs = 0;
+  #epochsCheckedAtMs = 0;
   #pendingProbe: Promise<boolean> | null = null;
 
   constructor(deps: HealthDeps) {
@@ -114,6 +119,30 @@ export class NodeHealthMonitor {
       rows.log({ at: round.endedAtMs, kind: after.state, node, partition: null, detail });
     }
     return this.isInDoubt() && didMostRespond;
+  }
+
+  /**
+   * Inspects the nodes that were restored from a backup, unless the last check is fresh. A probe misses them, because a
+   * backup includes the node's identity.
+   */
+  async findRestored(maxAgeMs: number): Promise<void> {
+    const { rows, clock } = this.#deps;
+    if (clock() - this.#epochsCheckedAtMs < maxAgeMs) return;
+    this.#epochsCheckedAtMs = clock();
+    const alive = this.serving().filter((node) => rows.node(node).state === "alive");
+    await Promise.all(alive.map((node) => orNull(() => this.#checkLatestPromise(node))));
+  }
+
+  /** Reads a single partition, because a backup that lacks any of the node's promises also lacks the latest. */
+  async #checkLatestPromise(node: string): Promise<void> {
+    const { rows, nodes, clock } = this.#deps;
+    const [latest] = rows.partitions
+      .filter(({ current, emptied }) => nodesOf(current).includes(node) && !emptied.includes(node))
+      .sort((a, b) => minEpochOf(b.current, node) - minEpochOf(a.current, node));
+    if (latest === undefined) return;
+    const [status] = await nodes.partitionStatus(node, [latest.partition]);
+    if (status && status.promised >= minEpochOf(latest.current, node)) return;
+    await inspectNode({ ledger: createLedger(rows, clock), nodes }, node);
   }
 
   /** Reads the node's identity. If it has changed, the node may have lost its data. */

@@ -15,10 +15,11 @@ import {
 import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts";
 import type { NodePartitionStatus } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { newRow } from "./bootstrap.ts";
+import { inspectNode } from "./maintenance-round.ts";
 import { type Change, prepareConfiguration } from "./prepare-configuration.ts";
 import { isLost } from "./ring-state.ts";
 import type { PartitionRow, RoundDeps } from "./round-context.ts";
-import { orNull } from "./round-context.ts";
+import { failureMessage, orNull } from "./round-context.ts";
 
 export interface RecoveryResult {
   readonly kind: "recovered";
@@ -47,12 +48,19 @@ export async function recover(
   configured: readonly string[],
 ): Promise<RecoveryResult | UnresponsiveNodes> {
   const { ledger } = deps;
-  const lost = ledger.rows().filter(isLost);
+  // The rows show only what calls have run into, and there may have been no call since a restore.
+  const faults = await Promise.all(
+    configured.map((node) => failureMessage(() => inspectNode(deps, node))),
+  );
+  const inspected = configured.filter((_, at) => faults[at] === null);
+  const listLost = () => ledger.rows().filter((row) => isLostAmong(row, inspected));
+  const lost = listLost();
   if (lost.length === 0) return { kind: "recovered", recovered: 0, lost: 0 };
   const involved = new Set(lost.flatMap(({ current }) => nodesOf(current)));
   const names = configured.filter((node) => involved.has(node));
   const statuses = await readStatuses(deps, names, lost);
-  const unresponsive = names.filter((node) => !statuses.has(node));
+  // Unless every node has been inspected, a partition may look lost although it is intact.
+  const unresponsive = names.filter((node) => !inspected.includes(node) || !statuses.has(node));
   if (unresponsive.length > 0) return { kind: "silent", nodes: unresponsive };
   const epoch = ledger.nextEpoch();
   const changes = lost.flatMap((row) => planChange(deps, row, { statuses, epoch }));
@@ -64,8 +72,14 @@ export async function recover(
   const promised = changes.map((change) => ({ ...change, newcomers: [] }));
   const { ready, newestEpoch } = await prepareConfiguration(deps, promised);
   if (!ledger.isForeign(newestEpoch)) publish(deps, changes, ready);
-  const stillLostCount = ledger.rows().filter(isLost).length;
+  const stillLostCount = listLost().length;
   return { kind: "recovered", recovered: lost.length - stillLostCount, lost: stillLostCount };
+}
+
+/** Whether the partition is lost if only these nodes count. */
+function isLostAmong(row: PartitionRow, nodes: readonly string[]): boolean {
+  const others = row.current.holders.filter((node) => !nodes.includes(node));
+  return isLost({ ...row, emptied: [...row.emptied, ...others] });
 }
 
 async function readStatuses(

@@ -68,6 +68,8 @@ const RETRY_AFTER_ERROR_MS = 5_000;
 /** Maximum time to wait for probes before an operator gets the last known node states. */
 const PROBE_WAIT_MS_MAX = 700;
 const REPROBE_DELAY_MS = 100;
+/** While an operator polls an operation, it is retried this often, however long it has been blocked. */
+const POLLED_RETRY_MS = 2_000;
 
 const clock = () => Date.now();
 
@@ -199,7 +201,9 @@ export class RingCoordinator<Env extends WorkerEnv = WorkerEnv> extends DurableO
 
   async operation(id: string): Promise<Operation | null> {
     await this.#scheduleRound();
-    return this.#rows.operations.find(id);
+    const operation = this.#rows.operations.find(id);
+    if (operation?.state === "running") await this.#wakeIn(POLLED_RETRY_MS);
+    return operation;
   }
 
   /**

@@ -41,20 +41,23 @@ export function isLost({ current: { holders }, emptied }: PartitionRow): boolean
 }
 
 /**
- * Returns the nodes that have all data. Excludes a node that has been down since the last copy, because it may have
- * missed writes.
+ * Returns the nodes that have all data. Excludes a node that has lost it since the last copy, or has been down and may
+ * have missed writes.
  */
 export function syncedNodes(
   rows: RingRows,
-  { synced, syncedAtMs }: PartitionRow,
+  { synced, syncedAtMs, emptied }: PartitionRow,
 ): readonly string[] {
-  return synced.filter((node) => rows.node(node).sinceMs < syncedAtMs);
+  return synced.filter((node) => !emptied.includes(node) && rows.node(node).sinceMs < syncedAtMs);
 }
 
-/** Whether a node of the partition lacks data: it is down, has just returned, or is new. */
+/**
+ * Whether a node of the partition may lack data: it is down, has just returned, or is new or empty. A fenced partition
+ * counts too, because a node's address may have changed, and nothing is known about the new database yet.
+ */
 function isIncomplete(rows: RingRows, row: PartitionRow): boolean {
   const synced = syncedNodes(rows, row);
-  return nodesOf(row.current).some((node) => !synced.includes(node));
+  return row.isFenced || nodesOf(row.current).some((node) => !synced.includes(node));
 }
 
 export interface PartitionView {

@@ -1,6 +1,7 @@
 import { runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
+import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
 import { createTestService } from "../../http/test/app-fixture.ts";
 
 const { call } = createTestService({ env, key: inject("apiKey") });
@@ -217,6 +218,26 @@ describe("the ring", () => {
     await expect.poll(sleepsForMs, { timeout: 90_000 }).toBeGreaterThan(60_000);
     expect((await call(`${K}/d`)).text).toBe("1");
     expect(await sleepsForMs()).toBeGreaterThan(60_000);
+  });
+
+  it("wakes its coordinator while an operator polls a running operation", async ({ expect }) => {
+    const coordinator = env.RING_COORDINATOR.getByName(env.INSTANCE);
+    await runInDurableObject(coordinator, async (object, { storage }) => {
+      const { operations } = new RingRows(storage.sql);
+      const operation = {
+        id: "polled",
+        kind: "join",
+        node: "",
+        moved: 0,
+        total: 0,
+        detail: "",
+      } as const;
+      operations.save({ ...operation, state: "running" });
+      await object.operation(operation.id);
+      const atMs = await storage.getAlarm();
+      operations.save({ ...operation, state: "done" });
+      expect(atMs ?? Number.POSITIVE_INFINITY).toBeLessThanOrEqual(Date.now() + 2_000);
+    });
   });
 
   it("has nothing to recover while no data is lost", async ({ expect }) => {

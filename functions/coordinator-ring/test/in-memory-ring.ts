@@ -1,6 +1,10 @@
 import { Coordinator } from "../../../durable-objects/coordinator-ring/coordinator.ts";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
-import { isLost } from "../../../durable-objects/coordinator-ring/ring-state.ts";
+import {
+  buildRingState,
+  isLost,
+  type RingState,
+} from "../../../durable-objects/coordinator-ring/ring-state.ts";
 import type { Sql } from "../../../durable-objects/sql.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
@@ -26,6 +30,17 @@ export interface Isolate {
   readonly known: RingMapCache;
 }
 
+/** Another database with the same data. */
+export function copyOf(
+  { partitions, records, nodeIdentity }: NodeModel,
+  clock: () => number,
+): NodeModel {
+  return Object.assign(
+    new NodeModel(clock),
+    structuredClone({ partitions, records, nodeIdentity }),
+  );
+}
+
 /** A ring in memory with a clock of its own. It counts what costs money: calls to nodes, written rows, and alarms. */
 export class InMemoryRing {
   nowMs = 1_700_000_000_000;
@@ -48,6 +63,8 @@ export class InMemoryRing {
   );
   /** A node's data at addresses other than its first, by `<node> <url>`. */
   readonly elsewhere = new Map<string, NodeModel>();
+  /** The nodes in `REDIS_NODES` as of the next deploy. */
+  listed: readonly string[] = NODES;
   #urls: Urls = {};
   #isolate: Isolate = { nodes: this.#nodesAt({}), known: new RingMapCache() };
   readonly #sql: Sql;
@@ -81,7 +98,7 @@ export class InMemoryRing {
     return modelPort(async (node, happen) => {
       this.calls += 1;
       this.nowMs += 1;
-      if (this.down.has(node) || this.shouldDropCall()) throw LOST;
+      if (this.down.has(node) || !this.listed.includes(node) || this.shouldDropCall()) throw LOST;
       if (urls[node] === undefined) return happen(this.models.get(node) as NodeModel);
       const name = `${node} ${urls[node]}`;
       const model = this.elsewhere.get(name) ?? new NodeModel(this.#clock);
@@ -93,6 +110,27 @@ export class InMemoryRing {
   /** Partitions that only an operator can reopen. */
   lost(): number {
     return new RingRows(this.#sql).partitions.filter(isLost).length;
+  }
+
+  /** What `GET /coordinator-ring/ring` returns. */
+  async state(): Promise<RingState> {
+    await this.probe();
+    return buildRingState(new RingRows(this.#sql), this.#coordinator.members());
+  }
+
+  /** The operation that was started last. */
+  operation() {
+    return new RingRows(this.#sql).operations.last();
+  }
+
+  /** Backs up every node. The result restores that backup on the given nodes. */
+  backUp(): (...nodes: readonly string[]) => void {
+    const backups = new Map(
+      [...this.models].map(([node, model]) => [node, copyOf(model, this.#clock)]),
+    );
+    return (...nodes) => {
+      for (const node of nodes) this.models.set(node, backups.get(node) as NodeModel);
+    };
   }
 
   leaderOf(key: string): string {
@@ -170,7 +208,11 @@ export class InMemoryRing {
     return new Coordinator({
       rows: new RingRows(counting),
       nodes: this.#isolate.nodes,
-      configured: NODES.map((id) => ({ id, role: "voter" as const, url: this.#urls[id] ?? id })),
+      configured: this.listed.map((id) => ({
+        id,
+        role: "voter" as const,
+        url: this.#urls[id] ?? id,
+      })),
       clock: this.#clock,
       newId: () => "id",
     });

@@ -1,7 +1,7 @@
 import { beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
-import { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
-import { InMemoryRing, type Isolate, NODES } from "./in-memory-ring.ts";
+import type { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
+import { copyOf, InMemoryRing, type Isolate, NODES } from "./in-memory-ring.ts";
 
 const KEYS = Array.from({ length: 12 }, (_, at) => `key-${at}`);
 const MINUTE_MS = 60_000;
@@ -35,11 +35,6 @@ function forbidDeleting(): void {
       throw new Error("an intact database was emptied");
     };
   }
-}
-
-function copyOf({ partitions, records, nodeIdentity }: NodeModel): NodeModel {
-  const data = structuredClone({ partitions, records, nodeIdentity });
-  return Object.assign(new NodeModel(() => ring.nowMs), data);
 }
 
 describe("a node that moves to an empty database", () => {
@@ -114,7 +109,10 @@ describe("a new address for the same data", () => {
   });
 
   it("excludes the original if it is a copy", async ({ expect }) => {
-    ring.elsewhere.set("node-1 new", copyOf(first("node-1")));
+    ring.elsewhere.set(
+      "node-1 new",
+      copyOf(first("node-1"), () => ring.nowMs),
+    );
     const old = ring.deploy(MOVED);
     await ring.advanceTime(MINUTE_MS);
     ring.down.add("node-2");
@@ -144,13 +142,13 @@ describe("wrong addresses", () => {
   );
 
   it("do not cause a backup to be trusted after a real loss", async ({ expect }) => {
-    const backups = ["node-1", "node-2"].map((node) => [node, copyOf(first(node))] as const);
-    for (const [node] of backups) first(node).empty();
+    const restore = ring.backUp();
+    for (const node of ["node-1", "node-2"]) first(node).empty();
     await ring.probe();
     await ring.advanceTime(MINUTE_MS);
     ring.deploy({ "node-1": "wrong", "node-2": "wrong" });
     await ring.advanceTime(MINUTE_MS);
-    for (const [node, backup] of backups) ring.models.set(node, backup);
+    restore("node-1", "node-2");
     ring.deploy({});
     await ring.advanceTime(MINUTE_MS);
     expect(ring.lost()).toBe(256);
