@@ -47,13 +47,13 @@ describe("the pause after a round", () => {
 describe("an event reported to the keeper", () => {
   it("starts no round while the keeper is blocked, unless a node responds again", ({ expect }) => {
     const { keeper, rows } = keeperOn(memorySql());
-    const areKnown = () =>
-      (["missed", "empty", "back"] as const).map((what) => keeper.isKnown(what));
-    expect(areKnown()).toEqual([false, false, false]);
+    const delays = () =>
+      (["missed", "empty", "back"] as const).map((event) => keeper.delayAfterMs(event));
+    expect(delays()).toEqual([0, 0, 0]);
     keeper.pauseMs(BLOCKED, START_MS);
-    expect(areKnown()).toEqual([true, false, true]);
+    expect(delays()).toEqual([null, 0, null]);
     rows.update({ awaited: ["node-1"] });
-    expect(areKnown()).toEqual([true, false, false]);
+    expect(delays()).toEqual([null, 0, 0]);
   });
 });
 

@@ -43,7 +43,7 @@ import {
   replayHints,
 } from "../../shared/protocols/quorum-consistency/repair.ts";
 import { isOutOfSubrequests } from "../../shared/protocols/quorum-consistency/round-failure.ts";
-import type { MaintenanceRows, Operation } from "./maintenance-rows.ts";
+import type { MaintenanceMetadata, MaintenanceRows, Operation } from "./maintenance-rows.ts";
 
 type MaintainedNode = Node & Pick<RedisNode, "probe" | "resign" | "discard">;
 
@@ -70,8 +70,12 @@ export type NodeEvent = "missed" | "empty" | "back";
 
 const CONTINUE_IMMEDIATELY: RoundResult = { inMs: 0, isBlocked: false };
 const BLOCKED: RoundResult = { inMs: 500, isBlocked: true };
+const TOO_FEW_VOTERS =
+  "The quorum needs three voters in REDIS_NODES. Add an empty database for each missing one.";
 /** The longest pause while a node stays unavailable. Each round costs a request to each node. */
 const BACKOFF_MS_MAX = 3_600_000;
+/** The longest pause while a Worker or an operator is waiting for the keeper, however long it has been blocked. */
+export const RECHECK_MS = 2_000;
 /** Number of stripes that are compared in one step. */
 const STRIPE_BATCH_SIZE = 4;
 /**
@@ -115,7 +119,9 @@ export class NodeMaintenance {
     const { rows } = this.#deps;
     const { awaited } = rows.metadata;
     const operation = rows.operations.find(id);
-    if (operation?.state !== "running" || awaited.length === 0) return operation;
+    if (operation?.state !== "running") return operation;
+    if (this.#deps.quorum().voters.length < VOTERS) return { ...operation, detail: TOO_FEW_VOTERS };
+    if (awaited.length === 0) return operation;
     return { ...operation, detail: `Waiting for ${awaited.join(" and ")} to respond.` };
   }
 
@@ -134,8 +140,7 @@ export class NodeMaintenance {
     const quorum = this.#deps.quorum();
     // REDIS_NODES is misconfigured. An operation without nodes would appear to succeed.
     if (quorum.voters.length < VOTERS) return BLOCKED;
-    const voterStates = await probeVoters(quorum.voters);
-    const awaited = quorum.voters.flatMap(({ id }, at) => (voterStates[at] === null ? [id] : []));
+    const { voterStates, awaited, lostNodes } = await probeVoters(quorum.voters);
     if (awaited.join() !== rows.metadata.awaited.join()) rows.update({ awaited });
     const bootstrap = rows.operations.running().find(({ kind }) => kind === "bootstrap");
     // Do not delete all keys while a node is unavailable: the others would lose their data, and could not be
@@ -155,8 +160,8 @@ export class NodeMaintenance {
       const canBootstrap = empty.length === quorum.voters.length || rows.metadata.founding !== null;
       return canBootstrap && (await this.#bootstrap(quorum)) ? CONTINUE_IMMEDIATELY : BLOCKED;
     }
-    const lostNodes = empty.length > VOTERS - MAJORITY ? empty.length : 0;
-    if (lostNodes !== rows.metadata.lostNodes) rows.update({ lostNodes });
+    // The backoff starts over, so that one failed round after a long outage does not postpone the recovery.
+    if (lostNodes !== rows.metadata.lostNodes) rows.update({ lostNodes, blockedSinceMs: null });
     const [lostNode] = empty;
     if (lostNode !== undefined) {
       return voting.length < MAJORITY ? BLOCKED : await this.#recover(quorum, lostNode);
@@ -165,11 +170,28 @@ export class NodeMaintenance {
     return await this.#catchUp(quorum, voting);
   }
 
-  /** Whether the next scheduled round already covers this event, so that no immediate round is needed. */
-  isKnown(event: NodeEvent): boolean {
+  /** Returns the delay until the round that an event needs, or null if the next scheduled round covers it. */
+  delayAfterMs(event: NodeEvent): number | null {
     const { blockedSinceMs, lostNodes, awaited } = this.#deps.rows.metadata;
-    if (event === "empty") return lostNodes > 0;
-    return blockedSinceMs !== null && (event === "missed" || awaited.length === 0);
+    // Workers report the same empty node before and after another one is restored, so only a round can tell.
+    if (lostNodes > 0) return RECHECK_MS;
+    if (event === "empty" || blockedSinceMs === null) return 0;
+    return event === "back" && awaited.length > 0 ? 0 : null;
+  }
+
+  /**
+   * Returns the number of nodes that have lost their data, if an operator must intervene. The nodes are probed only if
+   * the last round found them lost or unavailable, so this costs nothing while they are healthy.
+   */
+  async checkLoss(): Promise<{ readonly lostNodes: number; readonly isRoundDue: boolean }> {
+    const known = this.#deps.rows.metadata;
+    const unchanged = { lostNodes: known.lostNodes, isRoundDue: false };
+    if (!known.isFounded || (known.lostNodes === 0 && known.awaited.length === 0)) return unchanged;
+    const { voters } = this.#deps.quorum();
+    if (voters.length < VOTERS) return unchanged;
+    const { lostNodes, awaited } = await probeVoters(voters);
+    const isRoundDue = lostNodes !== known.lostNodes || awaited.join() !== known.awaited.join();
+    return { lostNodes, isRoundDue };
   }
 
   /**
@@ -224,7 +246,11 @@ export class NodeMaintenance {
       step = await continueRecovery(quorum, step, cursors);
     }
     rows.update({ recovery: null, ...(step === "admitted" ? { repairFrom: 0 } : {}) });
-    return step === "admitted" ? CONTINUE_IMMEDIATELY : BLOCKED;
+    if (step !== "admitted") return BLOCKED;
+    // The node also lacks the stripes that a running repair has already compared.
+    for (const operation of rows.operations.running())
+      if (operation.kind === "repair") rows.operations.save({ ...operation, moved: 0 });
+    return CONTINUE_IMMEDIATELY;
   }
 
   /**
@@ -398,17 +424,24 @@ export class NodeMaintenance {
   }
 }
 
-/** Probes the voters. The result is null for a node that does not respond. */
-async function probeVoters(
-  voters: readonly MaintainedNode[],
-): Promise<(VotingStatus["kind"] | null)[]> {
+interface VoterProbes extends Pick<MaintenanceMetadata, "awaited" | "lostNodes"> {
+  /** Null for a node that does not respond. */
+  readonly voterStates: readonly (VotingStatus["kind"] | null)[];
+}
+
+async function probeVoters(voters: readonly MaintainedNode[]): Promise<VoterProbes> {
   const probes = await Promise.all(
     voters.map(async (node) => ({ id: node.id, probed: await node.probe().catch(() => null) })),
   );
   const epochs = probes.map(({ probed }) => (probed?.kind === "voting" ? probed.epoch : ""));
   const latest = epochs.reduce(maxBallot, "");
-  return probes.map(({ id, probed }) => {
+  const voterStates = probes.map(({ id, probed }) => {
     if (probed?.kind !== "voting") return probed?.kind ?? null;
     return isReplaced({ id, born: probed.born }, latest) ? "empty" : "voting";
   });
+  const emptyCount = voterStates.filter((state) => state === "empty").length;
+  // Beside a node with the data of other voters, the empty nodes are new in REDIS_NODES, and have lost nothing.
+  const isLost = emptyCount > VOTERS - MAJORITY && !voterStates.includes("foreign");
+  const awaited = probes.flatMap(({ id, probed }) => (probed === null ? [id] : []));
+  return { voterStates, awaited, lostNodes: isLost ? emptyCount : 0 };
 }

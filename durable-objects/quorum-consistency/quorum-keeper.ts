@@ -13,7 +13,7 @@ import { redisDatabases, storeNodes } from "../../shared/config/databases.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { after, sleep } from "../../shared/kernel/time.ts";
+import { after, raceTimeout, sleep, TimedOut } from "../../shared/kernel/time.ts";
 import { createVoterFactory } from "../../shared/protocols/quorum-consistency/redis/redis-node.ts";
 import { NoAgreement } from "../../shared/protocols/quorum-consistency/round-failure.ts";
 import { VoterHealth } from "../../shared/protocols/quorum-consistency/voter-health.ts";
@@ -21,7 +21,12 @@ import { registerExportedClass } from "../binding-fallback.ts";
 import { objectStores } from "../redis-stores.ts";
 import { setAlarm, wakeBy } from "../set-alarm.ts";
 import { MaintenanceRows, type Operation } from "./maintenance-rows.ts";
-import { type NodeEvent, NodeMaintenance, type RoundResult } from "./node-maintenance.ts";
+import {
+  type NodeEvent,
+  NodeMaintenance,
+  RECHECK_MS,
+  type RoundResult,
+} from "./node-maintenance.ts";
 
 const ROUND_DEADLINE_MS = 20_000;
 /** Timeout of a call to a node. It can be generous, because no caller is waiting. */
@@ -29,6 +34,8 @@ const NODE_TIMEOUT_MS = 1_000;
 const RETRY: RoundResult = { inMs: 500, isBlocked: true };
 /** Delay until the next round if an alarm handler never finishes. */
 const WATCHDOG_MS = 60_000;
+/** Maximum time to wait for probes before a health check gets the last known result. */
+const PROBE_WAIT_MS_MAX = 500;
 
 const clock = () => Date.now();
 
@@ -100,7 +107,8 @@ export class QuorumKeeper<Env extends WorkerEnv = WorkerEnv> extends DurableObje
 
   /** Called when a Worker finds a node that may need repair. Starts a round, unless the problem is already known. */
   async notice(event: NodeEvent): Promise<void> {
-    if (!this.#maintenance.isKnown(event)) await this.#scheduleRound(0);
+    const inMs = this.#maintenance.delayAfterMs(event);
+    if (inMs !== null) await this.#scheduleRound(inMs);
   }
 
   async begin(kind: Operation["kind"], node: string): Promise<string> {
@@ -110,12 +118,22 @@ export class QuorumKeeper<Env extends WorkerEnv = WorkerEnv> extends DurableObje
   }
 
   async operation(id: string): Promise<Operation | null> {
-    return this.#maintenance.operation(id);
+    const operation = this.#maintenance.operation(id);
+    if (operation?.state === "running") await this.#scheduleRound(RECHECK_MS);
+    return operation;
   }
 
   /** Returns the number of nodes that have lost their data, if an operator must intervene. Otherwise 0. */
   async lost(): Promise<number> {
-    return this.#rows.metadata.lostNodes;
+    const check = async () => {
+      const { lostNodes, isRoundDue } = await this.#maintenance.checkLoss();
+      if (isRoundDue) await this.#scheduleRound(0);
+      return lostNodes;
+    };
+    return await raceTimeout(after, PROBE_WAIT_MS_MAX, check()).catch((error: unknown) => {
+      if (!(error instanceof TimedOut)) throw error;
+      return this.#rows.metadata.lostNodes;
+    });
   }
 
   /** Runs one round. The platform may call it twice, which is safe. */

@@ -30,13 +30,13 @@ export const problem = defineProblems({
       "No quorum: fewer than two of the three nodes are responding with their data intact. On first use, the nodes take a few seconds to set up, so retry. If this persists, find the failed nodes with GET /quorum-consistency/keys/{key}/replicas and bring them back.",
     retryable: true,
   },
-  // @error other_members: The voters in `REDIS_NODES` are not the nodes that the data was written with. Restore the
-  //   previous ids, or [delete all keys and start over](docs/recovery.md#bootstrap).
+  // @error other_members: The first three voters in `REDIS_NODES` have other ids than when the keys were written. List
+  //   the previous ids again. To replace a database, keep its id and [move the node](docs/databases.md#move-a-node).
   other_members: {
     status: 503,
     title: "Voters do not match the stored data",
     detail:
-      "The data on the nodes was written with a different set of voters than REDIS_NODES lists now. Restore the previous voters in REDIS_NODES, or delete all keys and start over with POST /quorum-consistency/bootstrap.",
+      'The first three voters in REDIS_NODES have other ids than when the keys were written. Nothing was deleted: list the previous ids first again. To replace a database, keep its id and follow "Move a node" in docs/databases.md.',
     retryable: false,
   },
   unknown_node: {

@@ -20,7 +20,10 @@ import type { ConsensusResult } from "../../../shared/protocols/quorum-consisten
 import { newBallot } from "../../../shared/protocols/quorum-consistency/ballot.ts";
 import { read } from "../../../shared/protocols/quorum-consistency/read.ts";
 import type { MaintenanceQuorum } from "../../../shared/protocols/quorum-consistency/recover-node.ts";
-import { createVoterFactory } from "../../../shared/protocols/quorum-consistency/redis/redis-node.ts";
+import {
+  createVoterFactory,
+  type MakeVoters,
+} from "../../../shared/protocols/quorum-consistency/redis/redis-node.ts";
 import { handOff } from "../../../shared/protocols/quorum-consistency/repair.ts";
 import { NoAgreement } from "../../../shared/protocols/quorum-consistency/round-failure.ts";
 import { VoterHealth } from "../../../shared/protocols/quorum-consistency/voter-health.ts";
@@ -58,12 +61,17 @@ export class Fixture {
   readonly #pending: Promise<unknown>[] = [];
   readonly #peers = new VoterHealth();
   readonly #databases: ReadonlyMap<string, Pick<RedisDatabase, "port">>;
-  readonly #makeVoters = createVoterFactory(
-    "test",
-    NODES.map((id) => ({ id, role: "voter" as const, database: id })),
-  );
+  readonly #makeVoters: MakeVoters;
 
-  constructor(databases: ReadonlyMap<string, IsolateDatabase>, sql: Sql) {
+  constructor(
+    databases: ReadonlyMap<string, IsolateDatabase>,
+    sql: Sql,
+    voters: readonly string[] = NODES,
+  ) {
+    this.#makeVoters = createVoterFactory(
+      "test",
+      voters.map((id) => ({ id, role: "voter" as const, database: id })),
+    );
     this.#databases = new Map(
       [...databases].map(([id, database]) => [
         id,

@@ -1,6 +1,9 @@
 import { runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
+import { MaintenanceRows } from "../../../durable-objects/quorum-consistency/maintenance-rows.ts";
+import { QuorumKeeper } from "../../../durable-objects/quorum-consistency/quorum-keeper.ts";
+import { setAlarm } from "../../../durable-objects/set-alarm.ts";
 import { createTestService } from "../../http/test/app-fixture.ts";
 
 const { call, works } = createTestService({ env, key: inject("apiKey") });
@@ -146,4 +149,36 @@ describe("the keeper", () => {
     });
     expect(inMs).toBeGreaterThan(80_000);
   });
+
+  const CALLERS = {
+    "a health check": (keeper: QuorumKeeper) => keeper.lost(),
+    "a Worker that finds an empty node": (keeper: QuorumKeeper) => keeper.notice("empty"),
+    "an operator who polls": (keeper: QuorumKeeper) => keeper.operation("polled"),
+  };
+
+  it.for(Object.entries(CALLERS))(
+    "ends its backoff after a long loss for %s",
+    async ([name, caller], { expect }) => {
+      await put("f", "1");
+      await runInDurableObject(env.QUORUM_KEEPER.getByName(name), async (object, state) => {
+        const { storage } = state;
+        await object.alarm();
+        const rows = new MaintenanceRows(storage.sql);
+        rows.update({ isFounded: true, lostNodes: 2, blockedSinceMs: 0 });
+        const progress = { moved: 0, total: 0, detail: "" };
+        rows.operations.save({
+          id: "polled",
+          kind: "replay",
+          node: "",
+          state: "running",
+          ...progress,
+        });
+        await setAlarm(storage, Date.now() + 3_600_000);
+        await caller(new QuorumKeeper(state, env));
+        await expect
+          .poll(async () => Number(await storage.getAlarm()) - Date.now())
+          .toBeLessThanOrEqual(60_000);
+      });
+    },
+  );
 });

@@ -29,6 +29,17 @@ describe("a round without a majority", () => {
     expect(reasonOf(down, empty)).toBe("too_few_nodes");
     expect(reasonOf(failed("circuit_open"), down)).toBe("too_few_nodes");
   });
+
+  it("blames the list of voters, not data loss, when a new voter is empty", ({ expect }) => {
+    const foreign = { voter, result: { kind: "foreign" }, error: null } as const;
+    expect(toRoundFailure([empty, foreign])).toMatchObject({
+      reason: "other_members",
+      isFinal: true,
+    });
+    expect(toRoundFailure([empty, empty]).reason).toBe("too_few_nodes");
+    // An isolate that still calls a replaced database gets this during a deploy.
+    expect(toRoundFailure([failed("unreachable"), foreign]).reason).toBe("too_few_nodes");
+  });
 });
 
 describe("a call whose last round the deadline cuts short", () => {
