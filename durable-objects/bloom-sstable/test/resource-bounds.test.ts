@@ -5,7 +5,7 @@ import { DEFAULT_SIZES } from "../size-settings.ts";
 import { collectStats } from "../stats.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
-import { ISOLATE_BYTES_MAX } from "../write/isolate-memory.ts";
+import { STORES_MEMORY_BYTES_MAX } from "../write/isolate-memory.ts";
 import { fullRow } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
@@ -249,7 +249,7 @@ describe("a list", () => {
       return [entries.length, after];
     };
     expect(await scan()).toEqual([10, null]);
-    account.add(0.9 * ISOLATE_BYTES_MAX);
+    account.add(0.9 * STORES_MEMORY_BYTES_MAX);
     expect(await scan()).toEqual([2, "11"]);
   });
 

@@ -4,7 +4,7 @@ import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { After } from "../../../shared/kernel/time.ts";
 import { DEFAULT_SIZES, type SizeSettings } from "../size-settings.ts";
 import { SNAPSHOT_IDLE_MS } from "../snapshots.ts";
-import { ISOLATE_BYTES_MAX, IsolateMemory } from "../write/isolate-memory.ts";
+import { IsolateMemory, STORES_MEMORY_BYTES_MAX } from "../write/isolate-memory.ts";
 import { TestStore } from "./store.ts";
 
 const KIB = 1_024;
@@ -307,7 +307,7 @@ describe("a snapshot", () => {
     const listing = await startListing(app);
     await app.batch(["c", "2"]);
     const other = new TestStore({ sql: nodeSql(), ledger: app.ledger, clock: () => app.nowMs });
-    other.lsm.internals.account.add(ISOLATE_BYTES_MAX - app.ledger.bytes);
+    other.lsm.internals.account.add(STORES_MEMORY_BYTES_MAX - app.ledger.bytes);
     expect([(await other.put("a", "1")).kind, await listing.next()]).toEqual(["written", "lost"]);
     // One Durable Object must not cancel another's timer.
     expect(app.timers.size).toBe(1);

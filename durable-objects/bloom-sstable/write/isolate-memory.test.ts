@@ -4,7 +4,7 @@ import { describe, it, vi } from "vitest";
 import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { ByteCache } from "../storage/byte-cache.ts";
 import { TestStore } from "../test/store.ts";
-import { ISOLATE_BYTES_MAX, IsolateMemory } from "./isolate-memory.ts";
+import { IsolateMemory, STORES_MEMORY_BYTES_MAX } from "./isolate-memory.ts";
 
 setFlagsFromString("--expose-gc");
 const collect: () => void = runInNewContext("gc");
@@ -14,21 +14,21 @@ const turn = () => new Promise((resolve) => setImmediate(resolve));
 describe("an isolate that is nearly out of memory", () => {
   it("frees the caches of idle stores, so that a busy store can write", async ({ expect }) => {
     const ledger = new IsolateMemory();
-    const cache = new ByteCache<string>(ledger.open(noFlush), ISOLATE_BYTES_MAX);
-    cache.set("block", "", 0.65 * ISOLATE_BYTES_MAX);
+    const cache = new ByteCache<string>(ledger.open(noFlush), STORES_MEMORY_BYTES_MAX);
+    cache.set("block", "", 0.65 * STORES_MEMORY_BYTES_MAX);
     const other = ledger.open(noFlush);
-    other.add(0.36 * ISOLATE_BYTES_MAX);
+    other.add(0.36 * STORES_MEMORY_BYTES_MAX);
     const store = new TestStore({ sql: nodeSql(), ledger });
     expect((await store.put("a", "1")).kind).toBe("written");
     expect(cache.counts.bytes).toBe(0);
-    other.add(ISOLATE_BYTES_MAX);
+    other.add(STORES_MEMORY_BYTES_MAX);
     expect((await store.put("a", "2")).kind).toBe("stalled");
   });
 
   it("does not count evicted stores after their garbage collection", async ({ expect }) => {
     const ledger = new IsolateMemory();
     const store = new TestStore({ sql: nodeSql(), ledger });
-    ledger.open(noFlush).add(ISOLATE_BYTES_MAX);
+    ledger.open(noFlush).add(STORES_MEMORY_BYTES_MAX);
     expect((await store.put("a", "1")).kind).toBe("stalled");
     await turn();
     collect();
@@ -41,13 +41,13 @@ describe("an isolate that is nearly out of memory", () => {
     onTestFinished(() => void vi.useRealTimers().unstubAllGlobals());
     const ledger = new IsolateMemory();
     const [idle, busy] = [ledger.open(noFlush), ledger.open(noFlush)];
-    idle.add(ISOLATE_BYTES_MAX);
+    idle.add(STORES_MEMORY_BYTES_MAX);
     expect(busy.pressure()).toBe(1);
     vi.setSystemTime(Date.now() + 60_000);
     busy.add(100);
     expect(ledger.bytes).toBe(100);
     idle.add(1);
-    expect(ledger.bytes).toBe(ISOLATE_BYTES_MAX + 101);
+    expect(ledger.bytes).toBe(STORES_MEMORY_BYTES_MAX + 101);
   });
 
   it("frees the expired write results of idle stores", async ({ expect }) => {
@@ -57,7 +57,7 @@ describe("an isolate that is nearly out of memory", () => {
     const [idle, busy] = [open(), open()];
     await idle.put("a", "1");
     nowMs += 60_000;
-    ledger.open(noFlush).add(ISOLATE_BYTES_MAX);
+    ledger.open(noFlush).add(STORES_MEMORY_BYTES_MAX);
     expect((await busy.put("a", "1")).kind).toBe("stalled");
     const { account, state } = idle.lsm.internals;
     expect(account.bytes).toBe(state.unsortedBytes);
@@ -68,7 +68,7 @@ describe("an isolate that is nearly out of memory", () => {
     const [idle, busy] = [0, 1].map(() => new TestStore({ sql: nodeSql(), ledger }));
     const others = Array.from({ length: 50 }, () => ledger.open(noFlush));
     for (const key of ["a", "b"]) await idle?.put(key, "x".repeat(250_000));
-    others[0]?.add(ISOLATE_BYTES_MAX - 400_000);
+    others[0]?.add(STORES_MEMORY_BYTES_MAX - 400_000);
     expect((await busy?.put("a", "1"))?.kind).toBe("stalled");
     await turn();
     expect((await busy?.put("a", "1"))?.kind).toBe("written");
@@ -82,7 +82,7 @@ describe("an isolate that is nearly out of memory", () => {
     for (const store of written) await store.put("a", value);
     const ledger = new IsolateMemory();
     const other = ledger.open(noFlush);
-    other.add(0.65 * ISOLATE_BYTES_MAX + 4_000_000);
+    other.add(0.65 * STORES_MEMORY_BYTES_MAX + 4_000_000);
     const stores = written.map((store) => store.restarted({ ledger }));
     expect(other.pressure()).toBe(0);
     expect(stores.flatMap(({ lsm }) => lsm.tables())).toEqual([]);

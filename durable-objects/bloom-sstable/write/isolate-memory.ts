@@ -6,7 +6,7 @@
  * An evicted object stops counting once it has been garbage-collected. Workers with a compatibility date before
  * 2025-05-05 have no `WeakRef`, so there a store stops counting while it is idle.
  */
-export const ISOLATE_BYTES_MAX: number = 48 * 1_024 * 1_024;
+export const STORES_MEMORY_BYTES_MAX: number = 48 * 1_024 * 1_024;
 
 /**
  * Fractions of the maximum: caches shrink at `CACHE_SHRINK_THRESHOLD`, writes are throttled at `THROTTLE_THRESHOLD`, and writes are rejected at 1.
@@ -49,7 +49,7 @@ export class IsolateMemory {
    * scarce.
    */
   get bytes(): number {
-    if (this.#bytes > CACHE_SHRINK_THRESHOLD * ISOLATE_BYTES_MAX) this.#liveAccounts();
+    if (this.#bytes > CACHE_SHRINK_THRESHOLD * STORES_MEMORY_BYTES_MAX) this.#liveAccounts();
     return this.#bytes;
   }
 
@@ -77,7 +77,7 @@ export class IsolateMemory {
     const accounts = this.#liveAccounts();
     for (const account of accounts) account.release(nowMs);
     for (const account of accounts.toReversed()) {
-      if (this.#bytes <= CACHE_SHRINK_THRESHOLD * ISOLATE_BYTES_MAX) return;
+      if (this.#bytes <= CACHE_SHRINK_THRESHOLD * STORES_MEMORY_BYTES_MAX) return;
       if (account !== loaded) account.unload();
     }
   }
@@ -87,7 +87,7 @@ export class IsolateMemory {
    * may free nothing.
    */
   #flushNext(accounts: readonly MemoryAccount[], nowMs: number): void {
-    const shareBytes = (MEMTABLE_SHARE * ISOLATE_BYTES_MAX) / accounts.length;
+    const shareBytes = (MEMTABLE_SHARE * STORES_MEMORY_BYTES_MAX) / accounts.length;
     const oversizedAccounts = accounts.filter(({ unsortedBytes }) => unsortedBytes > shareBytes);
     const next = oversizedAccounts[this.#flushes % oversizedAccounts.length];
     if (next === undefined) return;
@@ -186,12 +186,12 @@ export class MemoryAccount {
   }
 
   isScarce(): boolean {
-    return this.ledgerBytes > CACHE_SHRINK_THRESHOLD * ISOLATE_BYTES_MAX;
+    return this.ledgerBytes > CACHE_SHRINK_THRESHOLD * STORES_MEMORY_BYTES_MAX;
   }
 
   /** Returns the memory pressure: 0 while there is enough memory, rising to 1 when it is exhausted. */
   pressure(): number {
-    const usedFraction = this.ledgerBytes / ISOLATE_BYTES_MAX;
+    const usedFraction = this.ledgerBytes / STORES_MEMORY_BYTES_MAX;
     return Math.min(1, Math.max(0, (usedFraction - THROTTLE_THRESHOLD) / (1 - THROTTLE_THRESHOLD)));
   }
 }
