@@ -273,6 +273,18 @@ describe("destroy", () => {
       await store.expectFinished();
     }));
 
+  it("fails its alarm if it cannot set the next one, so that Cloudflare retries it", () =>
+    withStore(async (store) => {
+      spyOnLog("warn");
+      await store.fill();
+      await store.destroy();
+      const setAlarm = vi.spyOn(store.storage, "setAlarm").mockRejectedValue(new Error("limit"));
+      await expect(store.runAlarm()).rejects.toThrow("limit");
+      setAlarm.mockRestore();
+      await store.object.alarm();
+      await store.expectFinished();
+    }));
+
   it("erases a store that damage has closed", () =>
     withStore(async (store) => {
       await store.fill();

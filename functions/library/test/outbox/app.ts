@@ -50,6 +50,7 @@ type SendFault = "lost" | "hold-before" | "hold-after";
 
 const world = {
   isHoldingAlarms: false,
+  isRejectingAlarms: false,
   /** By object name. */
   sending: new Map<string, Set<object>>(),
   crashPoints: new Map<string, CrashPoint>(),
@@ -151,6 +152,7 @@ function observe({ storage, id: { name = "" } }: DurableObjectState): void {
   });
   Object.assign(storage, {
     async setAlarm(atMs: number) {
+      if (isStore && world.isRejectingAlarms) throw new Error("Exceeded allowed rows written.");
       if (isStore) currentEvent().alarms += 1;
       alarms.set(name, atMs);
       if (name.includes("/timed")) await setAlarm(atMs - alarms.aheadMs);
@@ -249,6 +251,19 @@ const controls = (env: Env) => ({
   alarm: (name: string) => alarms.get(name),
   holdAlarms(isHolding: boolean) {
     world.isHoldingAlarms = isHolding;
+  },
+  rejectAlarms(isRejecting: boolean) {
+    world.isRejectingAlarms = isRejecting;
+  },
+  /** Rings an alarm, and returns whether its handler threw, so that Cloudflare would retry it. */
+  async failsToRing(name: string) {
+    const ringing = alarms.ring(name, () => env.SSTABLE_STORE.getByName(name).ring());
+    return await ringing
+      .then(
+        () => false,
+        () => true,
+      )
+      .finally(settle);
   },
   /** Makes long timeouts ten times longer, so that a stalled machine does not reach them. */
   stretchTimers(isStretched: boolean) {

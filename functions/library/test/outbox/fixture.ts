@@ -144,6 +144,7 @@ export async function startApp({ redis, hasMonitor = true, hasBucket, owner, fol
       alarmInMs: async () =>
         ((await control<number | null>("alarm", name)) ?? Infinity) -
         (await control<number>("now")),
+      failsToRing: () => control<boolean>("failsToRing", name),
       loseAlarm: () => control("loseAlarm", name),
       crash: () => control("crash", name),
       crashInBatch: (point: "before-commit" | "after-commit" | "on-disk") =>
