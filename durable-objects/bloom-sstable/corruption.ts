@@ -13,12 +13,17 @@ export function lostWriteLocation(row: number): CorruptLocation {
   return { table: "wal", block: row, detail };
 }
 
+/** A table that is `missing` or of a `later_version` may be intact, and readable by another deployment. */
+export type Fault = "damaged" | "missing" | "later_version";
+
 export class Corrupt extends Error {
   override readonly name = "Corrupt";
   readonly place: CorruptLocation;
+  readonly fault: Fault;
 
-  constructor(place: CorruptLocation) {
+  constructor(place: CorruptLocation, fault: Fault = "damaged") {
     super(`${place.table}, block ${place.block}: ${place.detail}`);
     this.place = place;
+    this.fault = fault;
   }
 }

@@ -52,6 +52,8 @@ export interface KeyLookup {
   readonly entry: StoreEntry | null;
   /** The value of `StoreState.generation` when the read began. */
   readonly generation: number;
+  /** Set by a restore, whose `entry` takes the place of a damaged one. */
+  readonly isDamaged?: boolean;
 }
 
 interface LoggedGroup {
@@ -196,7 +198,8 @@ export class StoreState {
    */
   revalidate(key: string, lookup: KeyLookup): { readonly entry: StoreEntry | null } | null {
     const recent = this.inMemory(key);
-    if (recent !== undefined) return { entry: recent };
+    const isStillDamaged = lookup.isDamaged && recent?.content instanceof Lost;
+    if (recent !== undefined && !isStillDamaged) return { entry: recent };
     return lookup.generation === this.#generation ? lookup : null;
   }
 

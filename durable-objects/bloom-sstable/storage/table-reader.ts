@@ -4,7 +4,7 @@
  *
  * Every method throws `Corrupt` when the data that it needs is damaged. A damaged filter only makes reads slower.
  */
-import { Corrupt } from "../corruption.ts";
+import { Corrupt, type Fault } from "../corruption.ts";
 import { lowerBound } from "../lower-bound.ts";
 import { findInBlock } from "../table/block.ts";
 import { mayContain } from "../table/bloom-filter.ts";
@@ -23,6 +23,7 @@ const INDEX_OVERHEAD_BYTES = 1_000;
 
 const TABLE_MISSING =
   "the table is missing; if it is in R2, restore the SSTABLES binding instead of dropping the damage";
+const TABLE_TOO_NEW = "a later version of the software wrote this table";
 
 /** A table's index and bloom filter, which are read before any of its blocks. */
 interface IndexAndFilter {
@@ -115,6 +116,13 @@ export class TableReader {
     }
   }
 
+  /** Checks the block that has this key in storage, whatever the caches hold. */
+  async verifyBlock(table: TableMeta, key: string): Promise<void> {
+    const index = await this.index(table);
+    const [block] = await this.span(table, index, index.blockFor(key), 1);
+    if (block instanceof Corrupt) throw block;
+  }
+
   async index(table: TableMeta): Promise<TableIndex> {
     return (this.#indexes.get(table.id) ?? (await this.#readIndexAndFilter(table))).index;
   }
@@ -185,12 +193,11 @@ export class TableReader {
   async #readIndexAndFilter(table: TableMeta, bypassCache = false): Promise<IndexAndFilter> {
     const { id, indexAt, sizeBytes } = table;
     const stored = await this.#storage.read(id, indexAt, sizeBytes - indexAt, bypassCache);
-    if (stored.length === 0) throw damagedTableError(table, null, TABLE_MISSING);
+    if (stored.length === 0) throw damagedTableError(table, null, TABLE_MISSING, "missing");
     const bytes = stripValidChecksum(stored);
     if (bytes === null) throw damagedTableError(table, null, "the index is damaged");
     const index = readIndex(bytes, indexAt);
-    if (index === null)
-      throw damagedTableError(table, null, "a later version of the software wrote this table");
+    if (index === null) throw damagedTableError(table, null, TABLE_TOO_NEW, "later_version");
     const { at, sizeBytes: filterBytes } = index.filter;
     const filter = stripValidChecksum(await this.#storage.read(id, at, filterBytes, bypassCache));
     const loaded = { index, filter };
@@ -200,6 +207,11 @@ export class TableReader {
   }
 }
 
-function damagedTableError({ id }: TableMeta, block: number | null, detail: string): Corrupt {
-  return new Corrupt({ table: id, block, detail });
+function damagedTableError(
+  { id }: TableMeta,
+  block: number | null,
+  detail: string,
+  fault?: Fault,
+): Corrupt {
+  return new Corrupt({ table: id, block, detail }, fault);
 }

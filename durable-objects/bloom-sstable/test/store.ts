@@ -26,6 +26,7 @@ export interface TestStoreOptions {
   /** Default: timers never fire, so that results do not depend on the machine's speed. */
   readonly after?: After;
   readonly onWork?: () => void;
+  readonly sequenceFloor?: () => number;
   readonly commitWindow?: GroupCommitWindow;
 }
 
@@ -63,6 +64,7 @@ export class TestStore {
       after: options.after ?? (() => ({ cancel() {} })),
       newId: () => crypto.randomUUID(),
       onWork,
+      sequenceFloor: options.sequenceFloor ?? (() => 0),
     });
   }
 

@@ -105,7 +105,10 @@ export function writeIndex(
 export function createFileTransfer(
   { clientOf, log }: BackupOptions,
   source: Source &
-    Pick<AdapterOptions, "legacyBackupAtMs" | "onKept" | "needsSnapshot" | "inBoardSlot">,
+    Pick<
+      AdapterOptions,
+      "backupAtMs" | "legacyBackupAtMs" | "onKept" | "needsSnapshot" | "inBoardSlot"
+    >,
 ): FileTransfer {
   const { tenant } = source;
   const notify = (sentence: string) => log(`Tenant ${tenant}: ${sentence}`);

@@ -60,7 +60,8 @@ export async function restoreFiles(
   { createdAt, recordsResets, files }: BackupIndex,
   unchanged: ReadonlySet<Source> = new Set(),
 ): Promise<TransferResult> {
-  const legacyBackupAtMs = recordsResets ? undefined : Date.parse(createdAt);
+  const backupAtMs = Date.parse(createdAt);
+  const times = { backupAtMs, legacyBackupAtMs: recordsResets ? undefined : backupAtMs };
   const counts: Counts = { written: 0, kept: 0, merged: 0, expired: 0 };
   const report: Report = { counts, failures: [], invalid: [] };
   const { failures } = report;
@@ -84,7 +85,7 @@ export async function restoreFiles(
       progressOf(getFilePath(source))(records);
     };
     try {
-      await restoreFile({ ...backup, onProgress }, { ...source, legacyBackupAtMs }, report);
+      await restoreFile({ ...backup, onProgress }, { ...source, ...times }, report);
       steps += 1;
     } catch (error) {
       // If another store has made progress meanwhile, only this one is unavailable.
@@ -165,7 +166,7 @@ function describeNextStep({ isReplacing, store }: BackupOptions, failures: reado
 /** Restores a file, and adds its records to the report. Stops early if the signal aborts. */
 async function restoreFile(
   backup: BackupOptions,
-  source: Source & Pick<AdapterOptions, "legacyBackupAtMs">,
+  source: Source & Pick<AdapterOptions, "backupAtMs" | "legacyBackupAtMs">,
   { counts, invalid }: Report,
 ): Promise<void> {
   const { isReplacing, signal } = backup;

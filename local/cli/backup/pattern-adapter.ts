@@ -57,9 +57,9 @@ export interface AdapterOptions {
   readonly prefix: string;
   /** Set for `--all`. The import then restores lost records and preserves newer writes. */
   readonly isBackup?: boolean;
-  /**
-   * The backup's creation time. Set only for backups from older versions, which did not record when boards were reset.
-   */
+  /** The backup's creation time. */
+  readonly backupAtMs?: number;
+  /** The same time, but only for backups from older versions, which did not record when boards were reset. */
   readonly legacyBackupAtMs?: number | undefined;
   /** Makes the export of a store throw `SnapshotLostError` instead of starting over. */
   readonly needsSnapshot?: boolean;

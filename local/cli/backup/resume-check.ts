@@ -18,7 +18,7 @@ export async function canResume(
 ): Promise<boolean> {
   if (repeat === "restart") return false;
   const at = `line ${line.toLocaleString("en-US")}`;
-  if (repeat === undefined && !(await matchesService().catch(falseIfMissingScope))) {
+  if (repeat === undefined && !(await matchesService().catch(falseIfUnreadable))) {
     log?.(
       `The previous run was interrupted at ${at}. The service may no longer match the earlier lines, so this run starts over.`,
     );
@@ -29,9 +29,10 @@ export async function canResume(
   return true;
 }
 
-/** The API key used for an import may lack the `read` scope. */
-function falseIfMissingScope(error: unknown): false {
-  if (error instanceof ServiceFailed && error.code === "missing_scope") return false;
+/** The API key used for an import may lack the `read` scope, and a store may be damaged. */
+function falseIfUnreadable(error: unknown): false {
+  if (error instanceof ServiceFailed && ["missing_scope", "corrupt"].includes(error.code))
+    return false;
   throw error;
 }
 

@@ -5,6 +5,7 @@
 
 import { hash } from "node:crypto";
 import { LIMITS } from "../../../../shared/limits.ts";
+import { restoreVersion } from "../../../../shared/protocols/records/restore-version.ts";
 import {
   type AdapterOptions,
   getRejectionUnlessPresent,
@@ -63,6 +64,7 @@ interface Put {
   readonly headers: {
     readonly "Content-Type": string;
     readonly "Kv-Content-Type"?: string;
+    readonly "If-Match"?: string;
     readonly "If-None-Match"?: "*";
   };
   readonly body: Uint8Array<ArrayBuffer>;
@@ -81,9 +83,13 @@ interface ListResult extends ServiceResult {
     | undefined;
 }
 
+interface PutResult extends ServiceResult {
+  readonly response?: Pick<Response, "headers"> | undefined;
+}
+
 interface KeyValueApi {
   list(query: ListQuery): Promise<ListResult>;
-  put(key: string, write: Put): Promise<ServiceResult>;
+  put(key: string, write: Put): Promise<PutResult>;
 }
 
 /** Writes lines with distinct keys, and returns those that must be written individually. */
@@ -102,8 +108,21 @@ export function createKeyValueAdapter(
   target: KeyValueTarget,
   writeBatches: BatchWriter = async (lines) => lines,
 ): PatternAdapter<KeyRecord> {
-  const { pattern, store, prefix, isBackup } = target;
+  const { pattern, store, prefix, isBackup, backupAtMs = Date.now() } = target;
   const calls: KeyValueApi = KEY_VALUE_PATTERNS[pattern](client, store);
+  /** Writes a key unless it exists. In a store, it also replaces a damaged one. */
+  const restore = async (key: string, put: Put) => {
+    const putIf = (condition: Partial<Put["headers"]>) =>
+      calls.put(key, { ...put, headers: { ...put.headers, ...condition } });
+    if (pattern === "bloom-sstable") {
+      const result = await putIf({ "If-Match": `"${restoreVersion(backupAtMs)}"` });
+      // An older store also rejects this write if the key does not exist.
+      const isAbsent =
+        result.error?.code === "precondition_failed" && !result.response?.headers.has("ETag");
+      if (!isAbsent) return result;
+    }
+    return await putIf({ "If-None-Match": "*" });
+  };
   return {
     async read(cursor) {
       const { data, error } = await calls.list({ prefix, cursor, limit: PAGE_SIZE });
@@ -124,12 +143,8 @@ export function createKeyValueAdapter(
         await writeBatches([...byKey.values()]),
         ({ key }) => key,
         async ({ key, contentType, value, expiresAtMs }) => {
-          const query = toTtl(expiresAtMs);
-          const headers = {
-            ...typeHeaders(contentType),
-            ...(isBackup && { "If-None-Match": "*" as const }),
-          };
-          const { error } = await calls.put(key, { query, headers, body: value });
+          const put = { query: toTtl(expiresAtMs), headers: typeHeaders(contentType), body: value };
+          const { error } = await (isBackup ? restore(key, put) : calls.put(key, put));
           return getRejectionUnlessPresent(error, `keys of ${pattern}`, target);
         },
       );

@@ -4,6 +4,8 @@
  *
  * A restore must not overwrite newer writes, so each of its puts has `ifAbsent`, and one existing key fails the whole
  * batch. After the first such failure, each batch therefore starts by listing its keys, and leaves out those that exist.
+ *
+ * Only a single write can restore a damaged key (`key-values.ts`), so a batch that meets damage is given up.
  */
 
 import { randomUUID } from "node:crypto";
@@ -19,12 +21,16 @@ const ATTEMPTS_MAX = 4;
 const LISTED_KEYS_MAX = 1_000;
 /** A batch accepts fewer content types than a single write. */
 const BATCH_CONTENT_TYPE = /^[ -~]+$/;
+/** After these errors of a batch, a restore finds out which of its keys must be written. */
+const CHECK_KEYS_AFTER = ["precondition_failed", "ambiguous", "corrupt", "stalled"];
 
 type Lines = readonly Line<KeyRecord>[];
 
 export function createBatchWriter(client: TargetClient, target: KeyValueTarget): BatchWriter {
   const { store, isBackup } = target;
   let hasMetExistingKey = false;
+  /** Once damage has halted compaction for long, a store rejects all batches, but not those single writes. */
+  let isStalled = false;
 
   const toOperation = ({ entry: { key, contentType, value, expiresAtMs } }: Line<KeyRecord>) => {
     const valueBase64 = Buffer.from(value).toString("base64");
@@ -37,18 +43,19 @@ export function createBatchWriter(client: TargetClient, target: KeyValueTarget):
     let pending = batch;
     for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts += 1) {
       const missing = hasMetExistingKey ? await findMissing(client, store, pending) : pending;
+      if (missing === "damaged") break;
       reportKept(pending.length - missing.length, "keys of bloom-sstable", target);
       pending = missing;
-      if (pending.length === 0) break;
+      if (pending.length === 0 || isStalled) break;
       const { error } = await client.request("POST /bloom-sstable/stores/{store}/batch", {
         path: { store },
         body: { operations: pending.map(toOperation) },
         // Unlike the default key, this one outlives the import, so a delayed copy cannot bring back deleted keys.
         idempotencyKey: randomUUID(),
       });
-      const hasFailedCondition =
-        error?.code === "precondition_failed" || error?.code === "ambiguous";
-      if (!(isBackup && hasFailedCondition)) return getRejection(error) === null ? [] : pending;
+      if (!(isBackup && CHECK_KEYS_AFTER.includes(error?.code ?? "")))
+        return getRejection(error) === null ? [] : pending;
+      isStalled ||= error?.code === "stalled";
       hasMetExistingKey = true;
     }
     return pending;
@@ -79,19 +86,24 @@ function* splitBySize(lines: Lines, sizeOf: (line: Line<KeyRecord>) => number): 
 
 /**
  * Drops the lines whose keys are known to exist. A backup is sorted like its store, so one listing usually covers them all.
- * If the listing fails, as for an API key that cannot read, the lines stay, and their conditions decide.
+ * If the listing fails otherwise than on damage, as for an API key that cannot read, the lines stay, and their conditions decide.
  */
-async function findMissing(client: TargetClient, store: string, lines: Lines): Promise<Lines> {
+async function findMissing(
+  client: TargetClient,
+  store: string,
+  lines: Lines,
+): Promise<Lines | "damaged"> {
   const missing = new Map(lines.map((line) => [line.entry.key, line]));
   let unseen = [...missing.keys()];
   const range = { end: `${unseen.at(-1)}\0`, values: "false", limit: LISTED_KEYS_MAX } as const;
   for (let cursor: string | null = ""; cursor !== null && unseen.length > 0; ) {
     // Moving `start` skips the keys that have been added in between, of which there may be millions.
     const position: { cursor: string; start: string | undefined } = { cursor, start: unseen[0] };
-    const { data } = await client.request("GET /bloom-sstable/stores/{store}/keys", {
+    const { data, error } = await client.request("GET /bloom-sstable/stores/{store}/keys", {
       path: { store },
       query: { ...range, ...position },
     });
+    if (error?.code === "corrupt") return "damaged";
     if (data === undefined) break;
     for (const { key } of data.items) missing.delete(key);
     const lastListed = Buffer.from(data.items.at(-1)?.key ?? "");

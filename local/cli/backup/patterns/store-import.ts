@@ -36,13 +36,15 @@ function describeRisk({ store, isBackup }: KeyValueTarget): string {
   const name = shellQuote(displayName(store));
   return [
     `Warning: the store ${name} is not empty, so keys that were deleted after the export come back beside newer values.`,
-    isBackup ? "Existing keys keep their values." : "Keys that are in the file are overwritten.",
+    isBackup
+      ? "Existing keys keep their values, unless they are damaged."
+      : "Keys that are in the file are overwritten.",
     `To return to a backup exactly, pause the store's writers and import the backup with --all --store ${name} --replace, which discards newer writes.`,
   ].join(" ");
 }
 
 /**
- * Returns false if the store cannot be listed, as with an API key that can only write.
+ * A damaged store has keys. Returns false if the store cannot be listed for another reason, such as a missing scope.
  *
  * @throws ServiceFailed if it is unavailable, so that the first write does not wait for it all over again
  */
@@ -55,7 +57,7 @@ async function hasKeys(client: TargetClient, store: string): Promise<boolean> {
       query: { ...page, values: "false" },
     });
     if (error?.retryable) throw new ServiceFailed(error);
-    if (data === undefined) return false;
+    if (data === undefined) return error.code === "corrupt";
     if (data.items.length > 0) return true;
     cursor = data.cursor;
   }

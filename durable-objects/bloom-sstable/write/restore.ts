@@ -1,0 +1,81 @@
+/**
+ * @module
+ * The write with which a backup is restored. It is `ifAbsent`, except that it also replaces a damaged entry. That must be
+ * one atomic step, or it could overwrite a write that came in between. No other conditional write may do so, because a
+ * damaged key is not known to be absent.
+ */
+import { parseRestoreVersion } from "../../../shared/protocols/records/restore-version.ts";
+import { tablesFor } from "../compaction/levels.ts";
+import { Corrupt } from "../corruption.ts";
+import type { SizeSettings } from "../size-settings.ts";
+import type { KeyLookup, StoreState } from "../store-state.ts";
+import { isLive, Lost, type StoreEntry } from "../table/entry.ts";
+import type { StoreWrite } from "../write-types.ts";
+import { isWrittenAfter } from "./sequence-numbers.ts";
+
+export interface Restore {
+  readonly write: StoreWrite;
+  /** When the backup was created. */
+  readonly backupAtMs: number;
+}
+
+/** Returns null for any other write. */
+export function asRestore(write: StoreWrite): Restore | null {
+  const { condition } = write;
+  const backupAtMs = condition.kind === "version" ? parseRestoreVersion(condition.version) : null;
+  if (backupAtMs === null) return null;
+  return { write: { ...write, condition: { ...condition, kind: "absent" } }, backupAtMs };
+}
+
+interface RestoreDeps {
+  readonly state: StoreState;
+  readonly settings: SizeSettings;
+  readonly nowMs: number;
+}
+
+/**
+ * Returns what to commit. A damaged key counts as absent. If the store can still read a value that is newer than the
+ * backup, that value is written instead: an unreadable table makes every key in its range damaged, even those it never had.
+ *
+ * @throws Corrupt if the table may be intact, and only this deployment cannot read it
+ */
+export async function prepareRestore(
+  { write, backupAtMs }: Restore,
+  deps: RestoreDeps,
+): Promise<{ readonly write: StoreWrite; readonly lookup: KeyLookup }> {
+  const { state, nowMs } = deps;
+  const { generation } = state;
+  const { entry, isDamaged } = await state.pins.during(() => findReadable(write.key, deps));
+  if (!isDamaged) return { write, lookup: { entry, generation } };
+  const lookup = { entry: null, generation, isDamaged };
+  if (!entry?.content || !isLive(entry, nowMs) || !isWrittenAfter(entry, backupAtMs))
+    return { write, lookup };
+  const { type, value, untilMs } = entry.content;
+  const ttlMs = untilMs === undefined ? undefined : untilMs - nowMs;
+  // Copied, because a view would keep its whole block in memory.
+  return { write: { ...write, content: { type, value: value.slice(), ttlMs } }, lookup };
+}
+
+/** Finds the newest entry that can be read, and whether it is damaged on disk or damage may hide a newer one. */
+async function findReadable(key: string, { state, settings }: RestoreDeps) {
+  let isDamaged = false;
+  const skipLost = (entry: StoreEntry | null) => {
+    if (!(entry?.content instanceof Lost)) return entry;
+    isDamaged = true;
+    return entry.content.before;
+  };
+  let entry = skipLost(state.inMemory(key) ?? null);
+  for (const table of tablesFor(state.levels, key)) {
+    if (entry !== null) break;
+    try {
+      entry = skipLost(await state.reader.find([table], key));
+      // A cache may still have the block, but `dropDamage` would drop it.
+      if (entry !== null) await state.reader.verifyBlock(table, key);
+    } catch (error) {
+      if (!(error instanceof Corrupt) || error.fault === "later_version") throw error;
+      if (error.fault === "missing" && !settings.hasTablesInR2) throw error;
+      isDamaged = true;
+    }
+  }
+  return { entry, isDamaged };
+}
