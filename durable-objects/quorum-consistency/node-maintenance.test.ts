@@ -45,15 +45,17 @@ describe("the pause after a round", () => {
 });
 
 describe("an event reported to the keeper", () => {
-  it("starts no round while the keeper is blocked, unless a node responds again", ({ expect }) => {
+  it("only replaces a lost alarm while the keeper is blocked, unless a node responds again", ({
+    expect,
+  }) => {
     const { keeper, rows } = keeperOn(memorySql());
     const delays = () =>
       (["missed", "empty", "back"] as const).map((event) => keeper.delayAfterMs(event));
     expect(delays()).toEqual([0, 0, 0]);
     keeper.pauseMs(BLOCKED, START_MS);
-    expect(delays()).toEqual([null, 0, null]);
+    expect(delays()).toEqual([3_600_000, 0, 3_600_000]);
     rows.update({ awaited: ["node-1"] });
-    expect(delays()).toEqual([null, 0, 0]);
+    expect(delays()).toEqual([3_600_000, 0, 0]);
   });
 });
 

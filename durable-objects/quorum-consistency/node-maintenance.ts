@@ -170,13 +170,16 @@ export class NodeMaintenance {
     return await this.#catchUp(quorum, voting);
   }
 
-  /** Returns the delay until the round that an event needs, or null if the next scheduled round covers it. */
-  delayAfterMs(event: NodeEvent): number | null {
+  /**
+   * Returns the delay until the round that an event needs. If the scheduled round covers it, that is the longest pause, which
+   * only matters if Cloudflare has given up on the alarm.
+   */
+  delayAfterMs(event: NodeEvent): number {
     const { blockedSinceMs, lostNodes, awaited } = this.#deps.rows.metadata;
     // Workers report the same empty node before and after another one is restored, so only a round can tell.
     if (lostNodes > 0) return RECHECK_MS;
     if (event === "empty" || blockedSinceMs === null) return 0;
-    return event === "back" && awaited.length > 0 ? 0 : null;
+    return event === "back" && awaited.length > 0 ? 0 : BACKOFF_MS_MAX;
   }
 
   /**

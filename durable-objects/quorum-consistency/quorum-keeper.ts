@@ -107,8 +107,7 @@ export class QuorumKeeper<Env extends WorkerEnv = WorkerEnv> extends DurableObje
 
   /** Called when a Worker finds a node that may need repair. Starts a round, unless the problem is already known. */
   async notice(event: NodeEvent): Promise<void> {
-    const inMs = this.#maintenance.delayAfterMs(event);
-    if (inMs !== null) await this.#scheduleRound(inMs);
+    await this.#scheduleRound(this.#maintenance.delayAfterMs(event));
   }
 
   async begin(kind: Operation["kind"], node: string): Promise<string> {
