@@ -62,7 +62,7 @@ const ENTRY_POINTS: Readonly<Record<string, readonly [roots: RegExp, ...files: s
   consumers: [
     /^(?:consumers|PermanentError|RetryAfterError)$/,
     "functions/line-streams/consumers/index.ts",
-    "functions/line-streams/consumers/registry.ts",
+    "functions/line-streams/consumers/handler-types.ts",
     "shared/config/webhooks.ts",
     "shared/client/patterns/line-streams/failure.ts",
   ],

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
 import { PAYLOAD_BYTES_MAX } from "../../http/request/message.ts";
 import {
+  ALL_BATCHES_BYTES_MAX,
   BATCH_BYTES_MAX,
   BatchMemory,
-  ISOLATE_BYTES_MAX,
   RESERVATION_TTL_MS,
 } from "./batch-memory.ts";
 
@@ -16,8 +16,8 @@ function fill() {
 it("grants smaller and smaller batches, which always fit a message", () => {
   const { granted } = fill();
   expect(granted[0]).toBe(BATCH_BYTES_MAX);
-  expect(granted.reduce((sum, bytes) => sum + bytes)).toBeLessThanOrEqual(ISOLATE_BYTES_MAX);
-  expect(granted.length).toBeGreaterThan(ISOLATE_BYTES_MAX / BATCH_BYTES_MAX);
+  expect(granted.reduce((sum, bytes) => sum + bytes)).toBeLessThanOrEqual(ALL_BATCHES_BYTES_MAX);
+  expect(granted.length).toBeGreaterThan(ALL_BATCHES_BYTES_MAX / BATCH_BYTES_MAX);
   expect(Math.min(...granted)).toBeGreaterThanOrEqual(PAYLOAD_BYTES_MAX);
 });
 

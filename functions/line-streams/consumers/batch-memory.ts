@@ -8,7 +8,7 @@ import { PAYLOAD_BYTES_MAX } from "../../http/request/message.ts";
 /** Bytes of JSON in one call. */
 export const BATCH_BYTES_MAX = 1_000_000;
 /** Bytes of JSON in all batches. Parsing them, and the handlers' own copies, take several times as much. */
-export const ISOLATE_BYTES_MAX = 8_000_000;
+export const ALL_BATCHES_BYTES_MAX = 8_000_000;
 /** A fetch gets at most this share of the free memory, so that a few hanging handlers cannot block all other groups. */
 const FREE_SHARE_MAX = 1 / 4;
 /** An object that is reset releases nothing. A live one renews its reservation at each alarm, which can be a minute late. */
@@ -20,7 +20,7 @@ export class BatchMemory {
 
   /** Returns how many bytes the object may fetch, or 0 if that would be too few for the largest message. */
   reserve(objectId: string, nowMs: number): number {
-    let freeBytes = ISOLATE_BYTES_MAX;
+    let freeBytes = ALL_BATCHES_BYTES_MAX;
     for (const [id, { bytes, expiresAtMs }] of this.#reservations) {
       if (id === objectId || expiresAtMs <= nowMs) this.#reservations.delete(id);
       else freeBytes -= bytes;

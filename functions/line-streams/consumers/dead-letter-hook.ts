@@ -19,7 +19,7 @@ import type { Clock } from "../../../shared/kernel/time.ts";
 import type { StreamsContext } from "../context.ts";
 import { readLetter } from "../dead-letters.ts";
 import { serializeDeadLetter } from "../http/message-json.ts";
-import type { ConsumedDeadLetter } from "./registry.ts";
+import type { ConsumedDeadLetter } from "./handler-types.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { reportsSubrequestLimit, type SubrequestBudget } from "./subrequest-budget.ts";
 

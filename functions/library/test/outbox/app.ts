@@ -15,8 +15,8 @@ import {
 } from "../../../../shared/protocols/outbox/topic-sender.ts";
 import { bloomSstable } from "../../../bloom-sstable/index.ts";
 import { consumers } from "../../../line-streams/consumers/index.ts";
-import { storeSender } from "../../../line-streams/consumers/store-sender.ts";
 import { lineStreams } from "../../../line-streams/index.ts";
+import { storeSender } from "../../../line-streams/store-sender.ts";
 import { depsFor } from "../../../runtime/deps.ts";
 import { tooling } from "../../../tooling/index.ts";
 import { patternsOf } from "../../patterns-of.ts";

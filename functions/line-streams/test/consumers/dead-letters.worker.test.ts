@@ -3,8 +3,8 @@ import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { monitoring } from "../../../monitoring/index.ts";
+import type { HandlerOptions } from "../../consumers/handler-types.ts";
 import { type ConsumedDeadLetter, consumers, PermanentError } from "../../consumers/index.ts";
-import type { HandlerOptions } from "../../consumers/registry.ts";
 import { call, createConsumedTopic, gate, until } from "./fixture.ts";
 
 let logged: string[];

@@ -8,8 +8,8 @@ import { inject, vi } from "vitest";
 import { claimLinesAbout } from "../../../../local/testing/spy-on-log.ts";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { patterns } from "../../../library/patterns.ts";
+import type { HandlerOptions } from "../../consumers/handler-types.ts";
 import { type ConsumedMessage, consumers } from "../../consumers/index.ts";
-import type { HandlerOptions } from "../../consumers/registry.ts";
 import { createHttpCalls } from "../http-calls.ts";
 
 const http = createHttpCalls(exports.default, inject("apiKey"));

@@ -3,22 +3,22 @@
  * Sends the messages of a store's outbox. It runs in the store's Durable Object, and takes the path of `topic.send`, so it
  * stores the definitions of `consumers()` and wakes its handlers.
  */
-import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
-import { subrequestLimitError, UpstreamError } from "../../../shared/kernel/errors.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
+import { subrequestLimitError, UpstreamError } from "../../shared/kernel/errors.ts";
 import {
   type SenderHost,
   STALLED_MS,
   type TopicSender,
   type WaitingMessages,
-} from "../../../shared/protocols/outbox/topic-sender.ts";
-import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
-import { logFailure } from "../../http/log.ts";
-import { NotConfigured } from "../../http/problems/not-configured.ts";
-import { type Deps, depsFor, missingStore } from "../../runtime/deps.ts";
-import { notBound, objectBinding } from "../../runtime/durable-object-call.ts";
-import { createContextWithStores } from "../http/request-context.ts";
-import { produce } from "../produce.ts";
-import { groupsToWake } from "./registry.ts";
+} from "../../shared/protocols/outbox/topic-sender.ts";
+import type { RedisPort, RedisReply } from "../../shared/redis/port.ts";
+import { logFailure } from "../http/log.ts";
+import { NotConfigured } from "../http/problems/not-configured.ts";
+import { type Deps, depsFor, missingStore } from "../runtime/deps.ts";
+import { notBound, objectBinding } from "../runtime/durable-object-call.ts";
+import { groupsToWake } from "./consumers/registry.ts";
+import { createContextWithStores } from "./http/request-context.ts";
+import { produce } from "./produce.ts";
 
 const OPERATION = "bloom-sstable.send";
 const DEADLINE_MS = 10_000;
