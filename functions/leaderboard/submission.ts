@@ -3,6 +3,7 @@
  * Validates a submitted score and converts it to its storable form.
  */
 
+import { fitsInUtf8 } from "../../shared/kernel/encoding/utf8-size.ts";
 import { LIMITS } from "../../shared/limits.ts";
 import { isScore, SCORE_MAX } from "./score-encoding.ts";
 
@@ -104,8 +105,5 @@ export function encodeMetadata(value: unknown): EncodedMetadata {
     stack.push(...children);
   }
   const text = JSON.stringify(value);
-  const isTooLarge =
-    text.length > METADATA_BYTES_MAX ||
-    new TextEncoder().encode(text).byteLength > METADATA_BYTES_MAX;
-  return isTooLarge ? { kind: "too_large" } : { kind: "text", text };
+  return fitsInUtf8(text, METADATA_BYTES_MAX) ? { kind: "text", text } : { kind: "too_large" };
 }

@@ -1,6 +1,5 @@
+import { fitsInUtf8 } from "../../../shared/kernel/encoding/utf8-size.ts";
 import { LIMITS } from "../../../shared/limits.ts";
-
-const encoder = new TextEncoder();
 
 /**
  * A lone surrogate cannot be encoded in UTF-8, so two different strings could become the same bytes. It can only arrive
@@ -10,9 +9,7 @@ const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /** Whether a string can be encoded as UTF-8 in at most `bytesMax` bytes. */
 export function isUtf8Within(text: string, bytesMax: number): boolean {
-  if (text.length > bytesMax || LONE_SURROGATE.test(text)) return false;
-  // A UTF-16 code unit never takes more than three bytes.
-  return text.length * 3 <= bytesMax || encoder.encode(text).length <= bytesMax;
+  return fitsInUtf8(text, bytesMax) && !LONE_SURROGATE.test(text);
 }
 
 export const FOREIGN_ID_BYTES_MAX: number = LIMITS.foreignIdBytes;

@@ -5,6 +5,7 @@
  * A plain name is stored as it is. Any other is escaped, and its stored name contains `=`, which no plain name does. So two
  * different strings never share a stored name. These names are stored data: never change how they are made.
  */
+import { fitsInUtf8 } from "../../kernel/encoding/utf8-size.ts";
 import { NAME_LENGTH_MAX, PLAIN_NAME } from "../../kernel/name-rule.ts";
 import { sha256Hex } from "../platform/sha256.ts";
 
@@ -93,8 +94,6 @@ const UNSTORABLE_ID = /^\.\.?$|[^ -~\xa0-\ud7ff\ue000-\u{10ffff}]/u;
 export async function storedCacheId(id: string): Promise<string> {
   // In JavaScript, an id may be a number. The service rejects anything else that is not a string.
   if (typeof id !== "string") return typeof id === "number" ? `${id}` : id;
-  const isShort =
-    id.length <= ID_BYTES_MAX / 3 || new TextEncoder().encode(id).length <= ID_BYTES_MAX;
-  if (isShort && !UNSTORABLE_ID.test(id)) return id;
+  if (fitsInUtf8(id, ID_BYTES_MAX) && !UNSTORABLE_ID.test(id)) return id;
   return (await storedName(id)).padEnd(ID_BYTES_MAX + 1, "=");
 }
