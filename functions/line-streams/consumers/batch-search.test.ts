@@ -7,25 +7,36 @@ const BATCH = Array.from({ length: 100 }, (_, n) => n);
 /** `respond` gets a call's items and its number, from 1, and returns null if it succeeds. */
 async function search(
   respond: (items: readonly number[], call: number) => Blame | null,
-  { random = (): number => 0, isLastDelivery = (_item: number): boolean => false } = {},
+  {
+    random = (): number => 0,
+    isLastDelivery = (_item: number): boolean => false,
+    deliveriesOf = (_item: number): number => 1,
+    durationMs = 0,
+  } = {},
 ) {
   const calls: (readonly number[])[] = [];
   const done: number[] = [];
   const retries: { readonly items: readonly number[]; readonly after: readonly number[] }[] = [];
-  await searchBatch(BATCH, {
+  const batch = BATCH.map((n) => ({ n, deliveries: deliveriesOf(n) }));
+  const numbers = (messages: readonly { n: number }[]) => messages.map(({ n }) => n);
+  await searchBatch(batch, {
     random,
-    isLastDelivery,
-    async call(items) {
+    isLastDelivery: ({ n }) => isLastDelivery(n),
+    async call(messages) {
+      const items = numbers(messages);
       const blame = respond(items, calls.push(items));
       if (blame === null) done.push(...items);
-      const retry = async (failed: readonly number[]) => {
-        if (failed.length > 0) retries.push({ items: failed, after: items });
+      const retry = async (failed: readonly { n: number }[]) => {
+        if (failed.length > 0) retries.push({ items: numbers(failed), after: items });
       };
-      return blame && { items, blame, retry };
+      return blame && { items: messages, blame, durationMs, retry };
     },
   });
   return { calls, done, retries, retried: retries.map(({ items }) => items) };
 }
+
+const rejecting = (isBad: (item: number) => boolean) => (items: readonly number[]) =>
+  items.some(isBad) ? "unknown" : null;
 
 it("finds a bad message anywhere in at most 16 calls, and retries no other", async () => {
   for (const bad of BATCH.slice(1)) {
@@ -43,11 +54,62 @@ it.for([
   expect([calls.length, retried]).toEqual([count, [BATCH]]);
 });
 
-it("stops searching when an outage begins halfway", async () => {
-  const { calls, done, retried } = await search((_, call) => (call === 2 ? null : "unknown"));
-  expect([done, retried.map(({ length }) => length)]).toEqual([[0], [...Array(9).fill(1), 90]]);
-  expect(calls.length).toBeLessThan(30);
+it.for([
+  { durationMs: 30_000, loneRetries: 9 },
+  { durationMs: 1_000, loneRetries: 28 },
+  { durationMs: 10, loneRetries: 98 },
+])(
+  "ends a search that meets an outage after a minute, or ten lone failures if that is later: %j",
+  async ({ durationMs, loneRetries }) => {
+    const respond = (_: unknown, call: number) => (call === 2 ? null : "unknown");
+    const { calls, done, retried } = await search(respond, { durationMs });
+    expect([done, retried.map(({ length }) => length)]).toEqual([
+      [0],
+      [...Array(loneRetries).fill(1), 99 - loneRetries],
+    ]);
+    expect((calls.length - 2) * durationMs).toBeLessThanOrEqual(Math.max(65_000, 25 * durationMs));
+  },
+);
+
+it("gets past a run of any length", async () => {
+  for (let length = 1; length < 99; length += 1) {
+    const isBad = (item: number) => item >= 1 && item <= length;
+    const { done } = await search(rejecting(isBad), { durationMs: 200 });
+    expect(done).toEqual(BATCH.filter((item) => !isBad(item)));
+  }
 });
+
+it("tries the messages that have never failed first", async () => {
+  const isBad = (item: number) => item < 90;
+  const deliveriesOf = (item: number) => (isBad(item) ? 2 : 1);
+  for (const draw of [0, 0.5, 0.999]) {
+    const { calls } = await search(rejecting(isBad), { deliveriesOf, random: () => draw });
+    const firstLoneFailure = calls.findIndex((items) => items.length === 1 && items.some(isBad));
+    expect(
+      calls
+        .slice(1, firstLoneFailure)
+        .filter((items) => !items.some(isBad))
+        .flat(),
+    ).toHaveLength(10);
+  }
+});
+
+it.for([
+  { deliveries: 2, durationMs: 0, callCount: 2 },
+  { deliveries: 3, durationMs: 0, callCount: 101 },
+  { deliveries: 3, durationMs: 30_000, callCount: 11 },
+  { deliveries: 4, durationMs: 0, callCount: 2 },
+])(
+  "gives each message its own try on the third delivery, unless that is slow: %j",
+  async ({ deliveries, durationMs, callCount }) => {
+    const settings = { deliveriesOf: () => deliveries, durationMs };
+    const { calls, done } = await search(
+      rejecting((item) => item < 99),
+      settings,
+    );
+    expect([calls.length, done]).toEqual([callCount, callCount > 100 ? [99] : []]);
+  },
+);
 
 it("does not take a run of bad messages for an outage once a call has succeeded", async () => {
   const isBad = (item: number) => item % 10 > 4;
@@ -77,7 +139,12 @@ it("settles each message once, and fails a last delivery only alone, whatever th
     const last = new Set(BATCH.filter(() => random() < lastRate));
     const { calls, done, retries, retried } = await search(
       () => (random() < failureRate ? (BLAMES[Math.floor(random() * 4)] ?? null) : null),
-      { random, isLastDelivery: (item) => last.has(item) },
+      {
+        random,
+        isLastDelivery: (item) => last.has(item),
+        deliveriesOf: () => 1 + Math.floor(random() * 4),
+        durationMs: 5_000 * random() ** 3,
+      },
     );
     expect([...done, ...retried.flat()].toSorted((a, b) => a - b)).toEqual(BATCH);
     expect(calls.length).toBeLessThan(3 * BATCH.length);

@@ -16,6 +16,11 @@ export interface ConsumedGroup extends TopicName {
 
 export type WakeupResult = "expected" | "too_many_topics";
 
+export interface WakeOptions {
+  /** Also ends the group's wait for a rate limit (`rate-limit-wait.ts`). */
+  readonly skipsWait: boolean;
+}
+
 /** The Durable Object of one group. */
 export interface ConsumerObject {
   /**
@@ -24,7 +29,7 @@ export interface ConsumerObject {
    */
   expect(source: ConsumedGroup, durationMs: number): Promise<WakeupResult>;
   /** Signals that messages may have been appended. */
-  wake(): Promise<void>;
+  wake(options?: WakeOptions): Promise<void>;
 }
 
 const MONITOR_BINDING = objectBinding<ConsumerObject>("STREAM_MONITOR");
@@ -38,12 +43,15 @@ const ANNOUNCEMENT_CACHE = { entriesMax: 1_000, ttlMs: ANNOUNCEMENT_REUSE_MS };
 /**
  * Announces a write to the topic's push consumers, if any, then runs it and wakes them. Returns null without writing if
  * the tenant has reached its topic limit.
+ *
+ * @param retriedGroup a group that was told to retry now
  */
 export async function withWakeup<Reply>(
   deps: Deps,
   stores: Stores,
   source: TopicName,
   write: () => Promise<Reply>,
+  retriedGroup?: string,
 ): Promise<Reply | null> {
   const groups = groupsToWake(deps.config, source);
   if (groups.length === 0) return await write();
@@ -79,6 +87,8 @@ export async function withWakeup<Reply>(
   try {
     return await write();
   } finally {
-    deps.afterReply((backgroundStores) => callAll(backgroundStores, (stub) => stub.wake()));
+    deps.afterReply((backgroundStores) =>
+      callAll(backgroundStores, (stub, group) => stub.wake({ skipsWait: group === retriedGroup })),
+    );
   }
 }

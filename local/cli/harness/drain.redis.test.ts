@@ -13,7 +13,7 @@ const FAST = { fastForward: true, timeoutMs: 60_000 };
 const APP = `
   import { Hono } from "hono";
   import { patternsOf } from "../../../functions/library/patterns-of.ts";
-  import { consumers } from "../../../functions/line-streams/consumers/index.ts";
+  import { consumers, RetryAfterError } from "../../../functions/line-streams/consumers/index.ts";
   import { lineStreams } from "../../../functions/line-streams/index.ts";
   import { bloomSstable } from "../../../functions/bloom-sstable/index.ts";
   export { SstableStore } from "../../../durable-objects/index.ts";
@@ -26,6 +26,7 @@ const APP = `
   ]);
   export const StreamMonitor = consumers({
     countdown: { next: ({ payload, tenant }, env) => payload > 0 && countDown(env, tenant, payload - 1) },
+    rows: { warehouse: { handleAll([{ payload }]) { throw new RetryAfterError("Too many", payload); } } },
     jobs: {
       fast: {
         retryMs: 3_600_000,
@@ -164,6 +165,12 @@ describe("drain with fastForward", () => {
     await kv.topic("jobs").sendAll([{ payload: "failing" }, { payload: "later", delayMs: DAY_MS }]);
     expect(await drain(kv, "jobs", { ...FAST, skipDelayed: true })).toHaveLength(1);
     expect(await retained(kv)).toEqual(["failing"]);
+  });
+
+  it.for(["10", "120"])("skips the waits of handleAll for a Retry-After of %s", async (delay) => {
+    const kv = newClient();
+    await kv.topic("rows").sendAll(Array(3).fill({ payload: delay }));
+    expect(await drain(kv, "rows", FAST)).toHaveLength(3);
   });
 
   it("handles escaped names, and a consume loop that asks for a day's delay", async () => {

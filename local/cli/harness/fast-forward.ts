@@ -23,6 +23,8 @@ export class FastForward {
   readonly #topic: string;
   /** The other groups that have messages but run none, and since when that has not changed. */
   readonly #stalled = new Map<string, { readonly state: string; readonly sinceMs: number }>();
+  /** The first message that each group was running in the last round. */
+  readonly #runningIds = new Map<string, string | undefined>();
 
   /** `invoke` takes stored names, and `topic` is one. */
   constructor(invoke: Invoke, topic: string) {
@@ -33,9 +35,18 @@ export class FastForward {
   async endBackoffs(groups: readonly GroupStats[]): Promise<void> {
     for (const stats of groups.filter(({ pausedAt }) => !pausedAt)) {
       const path = { topic: this.#topic, group: stats.group };
-      for (const { id, deliveries, nextAttemptAt, state } of await this.#listInFlight(stats)) {
-        const body = { id, deliveries, nextAttemptAt };
-        if (state === "retrying") await this.#invoke(`POST ${GROUP}/retry-now`, { path, body });
+      const inFlight = await this.#listInFlight(stats);
+      // A message that keeps running may be in a batch that waits for a rate limit. A retry ends that wait too.
+      const running = inFlight.find(({ state }) => state === "running");
+      const keepsRunning = running?.id === this.#runningIds.get(stats.group);
+      this.#runningIds.set(stats.group, running?.id);
+      for (const message of inFlight) {
+        const { id, deliveries, nextAttemptAt, state } = message;
+        if (state === "retrying" || (keepsRunning && message === running))
+          await this.#invoke(`POST ${GROUP}/retry-now`, {
+            path,
+            body: { id, deliveries, nextAttemptAt },
+          });
       }
     }
   }

@@ -1,8 +1,8 @@
-/** Runs `handleAll` through a seeded mix of bad messages, outages, timeouts and evictions, on the Free plan. */
+/** Runs `handleAll` through a seeded mix of bad messages, rate limits, outages, timeouts and evictions, on the Free plan. */
 import { afterEach, beforeEach, it, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
-import { PermanentError } from "../../consumers/index.ts";
+import { PermanentError, RetryAfterError } from "../../consumers/index.ts";
 import { createBatchedTopic, limitSubrequests, numbered } from "./batch-fixture.ts";
 import { until } from "./fixture.ts";
 
@@ -10,6 +10,37 @@ const COUNT = 96;
 const DEFECTS = ["throws", "throws", "permanent", "fails", "hangs", "crashes"] as const;
 /** The faults of the destination and the platform. An outage lasts for several calls. */
 const FAULTS = ["outage", "timeout", "eviction", "greed"] as const;
+
+const RETRY_AFTER_MS = 60;
+
+/**
+ * A limit of a few calls in each window, of which other clients may take some or all. A window ends when the delay of
+ * its first rejection has passed, so a stalled machine changes nothing.
+ */
+function drawRateLimit(random: () => number) {
+  const callsPerWindow = 2 + Math.floor(random() * 6);
+  const othersShare = random() < 0.3 ? 0 : 0.5 * random();
+  let callsLeft = 0;
+  let opensAtMs: number | undefined;
+  const limit = {
+    rejections: 0,
+    earlyCalls: 0,
+    check() {
+      if (opensAtMs !== undefined && Date.now() >= opensAtMs) {
+        callsLeft = random() < othersShare ? 0 : Math.ceil(callsPerWindow * (1 - othersShare));
+        opensAtMs = undefined;
+      }
+      if (opensAtMs !== undefined) limit.earlyCalls += 1;
+      callsLeft -= 1;
+      if (callsLeft >= 0) return;
+      limit.rejections += 1;
+      // A timer may fire slightly early by this clock.
+      opensAtMs ??= Date.now() + RETRY_AFTER_MS - 10;
+      throw new RetryAfterError("Too many requests", RETRY_AFTER_MS);
+    },
+  };
+  return limit;
+}
 
 beforeEach(() => void [spyOnLog("warn"), spyOnLog("error")]);
 afterEach(() => void vi.restoreAllMocks());
@@ -25,6 +56,10 @@ it.for([
     const random = seededRandom(seed);
     const pick = (count: number) => Math.floor(random() * count);
     const defects = new Map(DEFECTS.map((defect, at) => [at * 16 + pick(16), defect]));
+    const runStart = pick(COUNT);
+    for (const { payload } of numbered(1 + pick(COUNT - runStart), runStart))
+      if (!defects.has(payload)) defects.set(payload, "throws");
+    const limit = drawRateLimit(random);
     // Each fault strikes once at the start, and then at random.
     const firstFaults = [...FAULTS];
     const laterFaults = [...FAULTS, ...FAULTS];
@@ -54,6 +89,7 @@ it.for([
       onDeadLetter: ({ payload }) => dead.add(payload),
       // It awaits nothing, so a stalled machine adds no timeout.
       handleAll(messages) {
+        limit.check();
         const isLast = messages.some(({ deliveries }) => deliveries === maxDeliveries);
         // No fault begins in a message's very last call, where it could not be told from a defect.
         const lastAlone = isLast && messages.length === 1 ? messages[0] : undefined;
@@ -101,9 +137,43 @@ it.for([
     laterFaults.length = 0;
     if (victims.length > 0) await group.redrive({ ids: victims.map(([id]) => id) });
     await drained();
-    expect(await deadPayloads()).toEqual([...defects.keys()]);
+    expect(await deadPayloads()).toEqual([...defects.keys()].toSorted((a, b) => a - b));
     expect(stored.size).toBe(COUNT - defects.size);
     expect(reached).toEqual(new Set([...DEFECTS, ...FAULTS]));
     expect(plan.rejected).toBeGreaterThan(0);
+    expect(limit.rejections).toBeGreaterThan(0);
+  },
+);
+
+it.for([1, 2, 3, 4, 5, 6])(
+  "handles every good message by its third delivery, and never defies the rate limit: seed %i",
+  { tags: ["race"], timeout: 120_000 },
+  async (seed, { expect }) => {
+    const random = seededRandom(seed);
+    // The runs cover more with each seed, up to all but one message.
+    const length = Math.ceil(((COUNT - 1) * seed) / 6 - (seed < 6 ? 10 * random() : 0));
+    const start = Math.floor(random() * (COUNT - length + 1));
+    const isBad = (payload: unknown) =>
+      Number(payload) >= start && Number(payload) < start + length;
+    const limit = drawRateLimit(random);
+    const stored = new Map<unknown, number>();
+    const { topic, group, calls, deadPayloads } = createBatchedTopic({
+      handleAll(messages) {
+        limit.check();
+        if (messages.some(({ payload }) => isBad(payload))) throw new Error("Bad row");
+        for (const { payload, deliveries } of messages) stored.set(payload, deliveries);
+      },
+    });
+    await topic.sendAll(numbered(COUNT).map((message) => ({ ...message, key: "one partition" })));
+    const isLate = () =>
+      calls.flat().some(({ payload, deliveries }) => !isBad(payload) && deliveries > 3);
+    while (stored.size < COUNT - length && !isLate()) {
+      const callCount = calls.length;
+      await until(() => calls.length > callCount || stored.size === COUNT - length);
+    }
+    await group.pause();
+    const goodDead = (await deadPayloads()).filter((payload) => !isBad(payload));
+    expect([isLate(), goodDead, limit.earlyCalls]).toEqual([false, [], 0]);
+    expect(limit.rejections).toBeGreaterThan(0);
   },
 );

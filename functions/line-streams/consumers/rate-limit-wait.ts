@@ -1,0 +1,50 @@
+/**
+ * @module
+ * Lets a `handleAll` group wait for a destination that has asked for a delay. The group keeps its batch meanwhile, so
+ * the wait costs no delivery, a search keeps its place, and the backlog stays untouched.
+ *
+ * A destination that asks for one delay after another is down rather than busy. The group then stops waiting, and its
+ * deliveries count, until a call ends in any other way.
+ */
+import { pause } from "../../../shared/client/platform/abortable.ts";
+
+/** Waits in a row. Other clients may share the limit, and take many of its windows. */
+export const WAITS_MAX = 20;
+/** The total of those waits. The object stays awake for them, and holds its batch's memory. */
+export const WAITED_MS_MAX = 300_000;
+/** Even if they are skipped, or a header rounds down to 0, the waits in a row outlast a limit per second. */
+const WAIT_MS_MIN = 50;
+
+export class RateLimitWait {
+  #waits = 0;
+  #waitedMs = 0;
+  #skipController: AbortController | undefined;
+  #hasWaited = false;
+
+  /**
+   * Resolves to false at once if the delay exceeds the bounds.
+   *
+   * @param onFirstWait called at most once in the life of this object
+   */
+  async wait(delayMs: number, onFirstWait: () => void): Promise<boolean> {
+    if (this.#waits === WAITS_MAX || this.#waitedMs + delayMs > WAITED_MS_MAX) return false;
+    this.#waits += 1;
+    this.#waitedMs += delayMs;
+    if (!this.#hasWaited) onFirstWait();
+    this.#hasWaited = true;
+    this.#skipController = new AbortController();
+    await Promise.all([pause(WAIT_MS_MIN), pause(delayMs, this.#skipController.signal)]);
+    return true;
+  }
+
+  /** Ends the current wait, if any. */
+  skip(): void {
+    this.#skipController?.abort();
+  }
+
+  /** Call when a call has ended without asking for a delay. */
+  reset(): void {
+    this.#waits = 0;
+    this.#waitedMs = 0;
+  }
+}

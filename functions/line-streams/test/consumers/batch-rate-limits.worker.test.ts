@@ -1,0 +1,141 @@
+import { afterEach, beforeEach, it, vi } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
+import { RetryAfterError } from "../../consumers/index.ts";
+import { RateLimitWait, WAITED_MS_MAX, WAITS_MAX } from "../../consumers/rate-limit-wait.ts";
+import { createBatchedTopic, numbered } from "./batch-fixture.ts";
+import { createConsumedTopic, until } from "./fixture.ts";
+
+let logged: string[];
+beforeEach(() => {
+  logged = [];
+  for (const level of ["error", "warn"] as const)
+    spyOnLog(level).mockImplementation((...parts) => logged.push(parts.join(" ")));
+});
+afterEach(() => void vi.restoreAllMocks());
+
+const limited = (delay: number | string) => Promise.reject(new RetryAfterError("Too many", delay));
+
+it("waits from the first call on, at no delivery's cost, and logs that once", async ({
+  expect,
+}) => {
+  const onError = vi.fn();
+  const { topic, calls, drained, deadPayloads } = createBatchedTopic({
+    batchSize: 10,
+    maxDeliveries: 1,
+    handleAll: () => calls.length % 3 !== 0 && limited("0"),
+    onError,
+  });
+  await topic.sendAll(numbered(30));
+  await drained();
+  const ids = calls.map((call) => call.map(({ id }) => id).join());
+  expect(ids).toEqual([...new Set(ids)].flatMap((batch) => [batch, batch, batch]));
+  expect([calls.length, await deadPayloads(), onError.mock.calls]).toEqual([9, [], []]);
+  expect(logged).toEqual([expect.stringContaining("the group waits")]);
+});
+
+it("keeps its place in a search, which takes more waits than it would allow in a row", async ({
+  expect,
+}) => {
+  const { topic, calls, drained, deadPayloads } = createBatchedTopic({
+    maxDeliveries: 1,
+    handleAll(messages) {
+      if (calls.length % 2 === 0) return limited(1);
+      if (messages.some(({ payload }) => payload !== 0)) throw new Error("Bad row");
+    },
+  });
+  await topic.sendAll(numbered(30));
+  await drained();
+  expect(await deadPayloads()).toEqual(numbered(29, 1).map(({ payload }) => payload));
+  expect(calls.length).toBeGreaterThan(2 * WAITS_MAX);
+  // Each limited call is repeated unchanged.
+  const sizes = calls.map(({ length }) => length);
+  expect(sizes.filter((_, at) => at % 2 === 1)).toEqual(
+    sizes.filter((_, at) => at > 0 && at % 2 === 0),
+  );
+});
+
+it("stops waiting for a destination that only asks for delays, until it accepts a call", async ({
+  expect,
+}) => {
+  let acceptsFrom = Infinity;
+  const { topic, calls, sizes, drained, deadPayloads } = createBatchedTopic({
+    maxDeliveries: 3,
+    handleAll: () => (calls.length < acceptsFrom || calls.length === acceptsFrom + 1) && limited(1),
+  });
+  await topic.send(0);
+  await drained();
+  expect([sizes(), await deadPayloads()]).toEqual([Array(WAITS_MAX + 3).fill(1), [0]]);
+  acceptsFrom = calls.length + 1;
+  for (const payload of [1, 2]) {
+    await topic.send(payload);
+    await drained();
+  }
+  expect(calls.slice(-3).flat()).toMatchObject(
+    [1, 2, 2].map((payload) => ({ payload, deliveries: 1 })),
+  );
+});
+
+it("is not hurried by a send, but by retryNow, and bounds the total of its waits", async ({
+  expect,
+}) => {
+  const onError = vi.fn();
+  const wait = vi.spyOn(RateLimitWait.prototype, "wait");
+  const skip = vi.spyOn(RateLimitWait.prototype, "skip");
+  const delayMs = 0.6 * WAITED_MS_MAX;
+  const { topic, group, object, calls } = createBatchedTopic({
+    handleAll: () => limited(delayMs),
+    onError,
+  });
+  await topic.send("first");
+  await until(() => wait.mock.calls.some(([ms]) => ms >= delayMs));
+  await topic.send("second");
+  await object().wake();
+  const [running] = (await group.inFlight()).messages;
+  expect([running?.state, calls.length, skip.mock.calls]).toEqual(["running", 1, []]);
+  if (running) await group.retryNow(running);
+  await until(() => onError.mock.calls.length === 2);
+  expect(calls.flat().map(({ payload }) => payload)).toEqual(["first", "first", "second"]);
+});
+
+it("leaves a pause in force that began during the wait", async ({ expect }) => {
+  const { topic, group, calls, drained, deadPayloads } = createBatchedTopic({
+    maxDeliveries: 1,
+    handleAll: () => calls.length === 1 && limited(60_000),
+  });
+  await topic.sendAll(numbered(5));
+  await until(() => logged.length > 0);
+  await group.pause();
+  const [running] = (await group.inFlight()).messages;
+  if (running) await group.retryNow(running);
+  await until(async () =>
+    (await group.inFlight()).messages.every(({ state }) => state !== "running"),
+  );
+  expect(calls).toHaveLength(1);
+  await group.resume();
+  await drained();
+  expect([calls.length, await deadPayloads()]).toEqual([2, []]);
+});
+
+it("delays only the message that was passed to fail, or that handle threw for", async ({
+  expect,
+}) => {
+  const error = new RetryAfterError("Too many", 60_000);
+  const batched = createBatchedTopic({
+    handleAll: (messages) => messages.find(({ payload }) => payload === 0)?.fail(error),
+  });
+  const single = createConsumedTopic({
+    parallel: 1,
+    handle: ({ payload }) => payload === 0 && Promise.reject(error),
+  });
+  for (const { topic } of [batched, single]) {
+    const readInFlight = async () => (await topic.group("g").inFlight()).messages;
+    await topic.send(0);
+    await until(async () => (await readInFlight())[0]?.state === "retrying");
+    await topic.send(1);
+  }
+  await until(() => batched.calls.length === 2 && single.seen.length === 2);
+  expect([batched.calls.flat().map(({ payload }) => payload), single.payloads()]).toEqual([
+    [0, 1],
+    [0, 1],
+  ]);
+});
