@@ -10,6 +10,7 @@ const startRecipe = useQueueRecipe("job-status.md", {
 
 const HOUR_MS = 3_600_000;
 const WEEK_MS = 168 * HOUR_MS;
+const DEADLINE_MS = 2 * HOUR_MS;
 const KILLS = 10;
 const NO_DATA = { state: "failed", reason: "You have no data" };
 const GAVE_UP = { state: "failed", reason: "Something went wrong" };
@@ -87,7 +88,7 @@ it("finishes every job for good, through ten kills under load and a late redeliv
   const resultsOf = ({ id }: JobRef) =>
     app.received.flatMap(({ body }, at) => (body === id ? [done(at + 1)] : []));
   const outcomes = new Map<string, Status>();
-  app.now += 2 * HOUR_MS;
+  app.now += 2 * DEADLINE_MS;
   for (const job of jobs) {
     outcomes.set(job.id, await poll(app, job));
     // Crashes can use up a healthy job's deliveries, and make it miss `onDeadLetter`.
@@ -127,6 +128,28 @@ it("shows progress only to the owner, retries an error, and keeps the key's expi
   expect((await app.store.entry(key))?.expiresInMs).toBeLessThan(2 * HOUR_MS);
 });
 
+it("outlasts an outage of five minutes", async () => {
+  const app = await start();
+  let outageLeftMs = 300_000;
+  app.respond = () => Response.json(done(1), { status: outageLeftMs > 0 ? 503 : 200 });
+  const job = await request(app);
+  await app.untilSent();
+  const group = app.topic.group("exporter");
+  // Each backoff is skipped, and shortens the outage by what was left of it.
+  async function skipBackoff() {
+    const [message] = (await group.inFlight()).messages;
+    if (message?.state === "retrying" && message.deliveries > skipped) {
+      skipped = message.deliveries;
+      outageLeftMs -= Math.max(0, (message.nextAttemptAt ?? 0) - Date.now());
+      await group.retryNow(message);
+    }
+    return isFinished(await poll(app, job));
+  }
+  let skipped = 0;
+  await expect.poll(skipBackoff).toBe(true);
+  expect([await poll(app, job), skipped >= 5]).toEqual([done(1), true]);
+});
+
 it("keeps the first outcome when a slow run is overtaken", async () => {
   const app = await start();
   const { job, resume } = await holdAfter(app, "store.update");
@@ -141,7 +164,7 @@ it("keeps the first outcome when a slow run is overtaken", async () => {
 it("fails a job that is stuck at its deadline, even if it finishes later", async () => {
   const app = await start();
   const { job, resume } = await holdAfter(app, "fetch");
-  app.now += HOUR_MS;
+  app.now += DEADLINE_MS;
   expect(await poll(app, job)).toMatchObject({ state: "running" });
   app.now += 1;
   expect(await poll(app, job)).toEqual(TOO_LONG);
@@ -157,14 +180,14 @@ it("fails a job whose message never arrives", async () => {
   await app.topic.group("exporter").pause();
   const job = await request(app);
   expect(await poll(app, job)).toEqual({ state: "queued" });
-  app.now += 2 * HOUR_MS;
+  app.now += 2 * DEADLINE_MS;
   expect(await poll(app, job)).toEqual(TOO_LONG);
 });
 
 it("returns the result of a job that finishes while a poll is about to fail it", async () => {
   const app = await start();
   const { job, resume } = await holdAfter(app, "fetch");
-  app.now += 2 * HOUR_MS;
+  app.now += 2 * DEADLINE_MS;
   app.pauseAfter("store.get", () => resume().then(() => app.settle()));
   expect(await poll(app, job)).toEqual(done(1));
 });

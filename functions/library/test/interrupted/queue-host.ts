@@ -71,6 +71,9 @@ export const AbortSignal = {
   },
 };
 
+/** Its waits end when the test says so. */
+export const scheduler = { wait: (ms: number) => callTest("STEPS", `http://test/wait?ms=${ms}`) };
+
 /** A response with the header `Hangs` stands for a request that runs into its timeout. */
 export async function fetch(url: string, init: RequestInit) {
   const response = await step("fetch", callTest("OUTSIDE", url, init));

@@ -1,6 +1,6 @@
 /** The recipe "Run a recurring job for each user", as it stands on its page, killed under load and overtaken. */
 import { Response } from "miniflare";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { type RunningRecipe, useQueueRecipe } from "./use-queue-recipe.ts";
 
 const startRecipe = useQueueRecipe("recurring-jobs.md", { store: "digests" });
@@ -153,6 +153,26 @@ it("starts 100 jobs with each trigger, oldest first", async () => {
   expect([app.received.length, runsOf(app)]).toEqual([100, []]);
   await trigger(app, NINE + 2 * MINUTE_MS);
   expect([app.received.length, runsOf(app)]).toEqual([111, [NINE + MINUTE_MS]]);
+});
+
+it("stays within a mail provider's five calls a second, and ends before the next trigger", async () => {
+  const app = await start();
+  const users = names("user", 100);
+  await Promise.all(users.map((user) => set(app, { user })));
+  let [waits, waitedMs] = [0, 0];
+  app.onWait = async (ms) => {
+    waits += 1;
+    await vi.waitUntil(() => app.received.length >= waits, { timeout: 30_000, interval: 5 });
+    waitedMs += ms;
+  };
+  const sentAt: number[] = [];
+  app.respond = () => {
+    const isLimited = sentAt.filter((atMs) => atMs > waitedMs - 1_000).length >= 5;
+    if (!isLimited) sentAt.push(waitedMs);
+    return new Response(null, { status: isLimited ? 429 : 200 });
+  };
+  await trigger(app, NINE);
+  expect([sentAt.length, waitedMs < MINUTE_MS]).toEqual([users.length, true]);
 });
 
 it.for([

@@ -30,7 +30,7 @@ export function useQueueRecipe(page: string, names: Names) {
     const source = `${example?.code.replace("export default", "const recipe =")}
       import { withTooling } from "../../../tooling/index.ts";
       import { lineStreams as topics } from "../../../line-streams/index.ts";
-      import { AbortSignal, RecipeDate as Date, fetch, setClock } from "./queue-host.ts";
+      import { AbortSignal, RecipeDate as Date, fetch, scheduler, setClock } from "./queue-host.ts";
       import { authenticate, emailTicket, runExport, sendDigest, sendReminder } from "./queue-host.ts";
       export default withTooling({
         async fetch(request, env, ctx) {
@@ -59,6 +59,7 @@ export class RunningRecipe {
   /** The requests that the recipe has sent to the outside world. */
   readonly received: { url: string; headers: Record<string, string>; body: string }[] = [];
   respond: (url: string) => Response = () => new Response();
+  onWait: (ms: number) => unknown = () => {};
   /** The lines that the Worker has logged as errors. */
   readonly errors: string[] = [];
   /** The time on the recipe's clock from the next call on, which must not go back. Default: the real time. */
@@ -98,7 +99,9 @@ export class RunningRecipe {
       },
       serviceBindings: {
         STEPS: async ({ url }: Request) => {
-          const step = new URL(url).pathname.slice(1);
+          const { pathname, searchParams } = new URL(url);
+          const step = pathname.slice(1);
+          if (step === "wait") await this.onWait(Number(searchParams.get("ms")));
           const hook = this.#hooks.get(step);
           this.#hooks.delete(step);
           await hook?.();
