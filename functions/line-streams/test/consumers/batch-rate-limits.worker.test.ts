@@ -41,6 +41,7 @@ it("keeps its place in a search, which takes more waits than it would allow in a
     handleAll(messages) {
       if (calls.length % 2 === 0) return limited(1);
       if (messages.some(({ payload }) => payload !== 0)) throw new Error("Bad row");
+      return undefined;
     },
   });
   await topic.sendAll(numbered(30));
@@ -89,7 +90,7 @@ it("is not hurried by a send, but by retryNow, and bounds the total of its waits
   await topic.send("first");
   await until(() => wait.mock.calls.some(([ms]) => ms >= delayMs));
   await topic.send("second");
-  await object().wake();
+  await Object(object()).wake();
   const [running] = (await group.inFlight()).messages;
   expect([running?.state, calls.length, skip.mock.calls]).toEqual(["running", 1, []]);
   if (running) await group.retryNow(running);
