@@ -68,7 +68,7 @@ export const problem = defineProblems({
     status: 422,
     title: "No replica can take over",
     detail:
-      "No replica can be promoted: it must be reachable, accept writes and, if the primary is still reachable, have all its data. Check the replicas with GET /sharding-replica/shards. If the provider does not allow REPLICAOF (Upstash does not), promote the replica at the provider first.",
+      "No replica can be promoted: it must be reachable, accept writes and, if the primary is still reachable, have all its data. Check the replicas with GET /sharding-replica/shards. If your provider forbids REPLICAOF, move a working shard by adding a shard and removing this one. Promote the replica at the provider only if the primary is down, and then retry.",
     outcome: "not_applied",
   },
   stale_epoch: {

@@ -35,6 +35,7 @@ If Redis fails, a command is never sent twice, and the connection is restored au
 Finer differences from Upstash:
   - CLIENT SETINFO needs Redis 7.2, BITOP DIFF 8.2, and arrays 8.8. The error for a missing command names the version that it needs.
   - SCAN examines about 1,000 keys at most, whatever its COUNT, as is reported of Upstash.
+  - REPLICAOF NO ONE is accepted while the server behind --redis is a replica, so that a shard can promote it.
   - WAIT returns after 20 s at the latest.
   - Upstash's limit of 1,000 pending entries per consumer is not checked in scripts without the flag allow-key-locking, and
     XREADGROUP without COUNT counts as a read of one entry.

@@ -14,8 +14,12 @@ import { ScriptTranslator } from "./scripts/script-translator.ts";
 import { type ErrorReply, isErrorReply, type Reply } from "./wire/reply-json.ts";
 import { decodeReply, isEncodedError } from "./wire/resp.ts";
 
-/** Persists a promotion, so that the replica does not follow its old primary after a restart. */
+/**
+ * Persists the promotion of one of the stack's replicas, so that it does not follow its old primary after a restart.
+ * A user's own server is left alone, because the rewrite would copy its replicas' credentials into `redis.conf`.
+ */
 const PERSIST_CONFIG: Command = { name: "CONFIG", args: ["REWRITE"] };
+const REPLICATION_INFO: Command = { name: "INFO", args: ["replication"] };
 const NULL = Buffer.from("$-1\r\n");
 const MULTI: Command = { name: "MULTI", args: [] };
 const EXEC: Command = { name: "EXEC", args: [] };
@@ -62,10 +66,11 @@ export class Executor {
 
   /** Runs one command and resolves to its reply, which may be an error reply. Rejects with `StoreError`. */
   async single(command: Command, permissions: Permissions): Promise<Reply> {
-    const prepared = this.#prepare(command, permissions);
+    const isReplica = permissions.isReplica || (isPromotion(command) && (await this.#isReplica()));
+    const prepared = this.#prepare(command, { ...permissions, isReplica });
     if (prepared.kind === "refused") return prepared.error;
     const [bytes = NULL] = await this.#send([prepared.translated.command]);
-    if (isPromotion(command)) await this.#store.send([PERSIST_CONFIG]);
+    if (permissions.isReplica && isPromotion(command)) await this.#store.send([PERSIST_CONFIG]);
     return toClientReply(prepared.translated, decodeReply(bytes));
   }
 
@@ -122,6 +127,12 @@ export class Executor {
         ? read({}, errorBytes(item.error))
         : read(item.translated, replies.next().value ?? NULL),
     );
+  }
+
+  /** Asks the server each time, because a server that its user runs can change roles. */
+  async #isReplica(): Promise<boolean> {
+    const [info = NULL] = await this.#store.send([REPLICATION_INFO]);
+    return info.includes("role:slave");
   }
 
   #send(commands: readonly Command[]): Promise<readonly Buffer[]> {

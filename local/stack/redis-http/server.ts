@@ -21,7 +21,7 @@ export interface RedisHttpNode {
   readonly port: number;
   readonly token: string;
   readonly readOnlyToken?: string;
-  /** Allows promoting the node with `REPLICAOF NO ONE`. */
+  /** The stack runs the node as a replica, so a promotion also rewrites its configuration file. */
   readonly isReplica?: boolean;
 }
 

@@ -249,4 +249,17 @@ describe("redis-http on a replica", () => {
     expect(await run("REPLICAOF", "NO", "ONE")).toEqual({ result: "OK" });
     expect(await run("SET", "a", "2")).toEqual({ result: "OK" });
   });
+
+  it("promotes a user's server only while it is a replica, and leaves its configuration alone", async ({
+    expect,
+  }) => {
+    const [{ server }, { redis, command }] = await Promise.all([setUp(), setUp()]);
+    const promote = async () => (await command("REPLICAOF", "NO", "ONE")).json();
+    await redis.replicaof("127.0.0.1", server.port);
+    expect(await promote()).toEqual({ result: "OK" });
+    expect(await redis.info("commandstats")).not.toContain("config|rewrite");
+    expect(await promote()).toEqual({
+      error: expect.stringMatching(/^ERR Command is not available/),
+    });
+  });
 });
