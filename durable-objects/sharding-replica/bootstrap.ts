@@ -6,10 +6,16 @@
  * any point and resume from there.
  */
 import type { StoreShard } from "../../shared/config/databases.ts";
+import {
+  hasLost,
+  readShardState,
+  type ShardState,
+  type ShardStore,
+} from "../../shared/protocols/sharding-replica/shard-state.ts";
 import { restoreSourceOwnership } from "./cutover.ts";
 import { initialMembers, ownersByMarks } from "./ownership.ts";
-import { mark, readShardState, type ShardStore } from "./redis/migration-scripts.ts";
-import type { DirectoryRows, OwnerRow } from "./rows.ts";
+import { ALL_MARK_STATES, mark } from "./redis/migration-scripts.ts";
+import type { DirectoryRows, OwnerRow, ShardRow } from "./rows.ts";
 
 export interface BootstrapDeps {
   readonly rows: DirectoryRows;
@@ -37,8 +43,9 @@ export async function bootstrap(deps: BootstrapDeps, isLossAccepted: boolean): P
     const members = new Set(owners.map(({ shard }) => shard));
     for (const { id } of shards) if (members.has(id)) addShard(rows, id);
     const epoch = rows.nextEpoch();
-    for (const [slot, { shard, since }] of owners.entries()) {
-      rows.saveOwner(slot, shard, since ?? epoch);
+    const emptyEpoch = owners.some(({ isLost }) => isLost) ? rows.nextEmptyEpoch() : epoch;
+    for (const [slot, { shard, since, isLost }] of owners.entries()) {
+      rows.saveOwner(slot, shard, since ?? (isLost ? emptyEpoch : epoch));
     }
   }
   await markOwners(deps, rows.owners());
@@ -70,35 +77,68 @@ async function markOwners({ storeOf }: BootstrapDeps, owners: readonly OwnerRow[
 /**
  * Resumes serving slots that their shard has lost. A slot that had just moved there returns to its source, if the
  * source still has the data. A database that was replaced and is configured again resumes with its old data. All other
- * slots start empty. Returns the number of empty slots.
+ * slots start empty. Returns the number of empty slots, including those of earlier calls that failed halfway.
  */
 export async function acceptLoss(deps: BootstrapDeps): Promise<number> {
   const { rows, storeOf } = deps;
-  let lost = 0;
-  for (const shard of rows.shards()) {
-    const owned = rows.owners().filter((owner) => owner.shard === shard.id);
-    if (owned.length === 0) continue;
-    const { marks } = await readShardState(storeOf(shard.id));
-    const missing = owned.flatMap(({ slot }) => (marks.has(slot) ? [] : [slot]));
-    const stale = owned.flatMap(({ slot, since }) => {
-      const slotMark = marks.get(slot);
-      return slotMark?.state === "own" && slotMark.epoch < since ? [slot] : [];
-    });
-    if (missing.length + stale.length === 0) continue;
-    // Allocated before the epoch of the marks, because a directory that is rebuilt from the marks must not reuse this
-    // number.
-    const incarnation = rows.nextEpoch();
-    const empty = await returnToSources(deps, shard.id, missing);
-    const slots = [...empty, ...stale];
-    const epoch = rows.nextEpoch();
-    await mark(storeOf(shard.id), slots, { epoch, state: "own", after: ["absent", "own"] });
-    rows.publish(() => {
-      rows.saveShard({ ...shard, incarnation });
-      for (const slot of slots) rows.saveOwner(slot, shard.id, epoch);
-    });
-    lost += empty.length;
+  const owners = rows.owners();
+  // Read all shards first, so that nothing changes if one of them is down.
+  const shards = await Promise.all(
+    rows.shards().flatMap((shard) => {
+      const owned = owners.filter((owner) => owner.shard === shard.id);
+      if (owned.length === 0) return [];
+      return readShardState(storeOf(shard.id)).then((state) => ({ shard, owned, state }));
+    }),
+  );
+  let emptySlots = 0;
+  for (const shard of shards) emptySlots += await acceptLossOf(deps, shard);
+  rows.forgetEmptyEpochs();
+  return emptySlots;
+}
+
+interface InspectedShard {
+  readonly shard: ShardRow;
+  readonly owned: readonly OwnerRow[];
+  readonly state: ShardState;
+}
+
+async function acceptLossOf(
+  deps: BootstrapDeps,
+  { shard, owned, state }: InspectedShard,
+): Promise<number> {
+  const { rows, storeOf } = deps;
+  const unreported = rows.emptyEpochs();
+  const missing: number[] = [];
+  const stale: number[] = [];
+  for (const owner of owned) {
+    const slotMark = state.marks.get(owner.slot);
+    // An `importing` or `gone` slot has only some of its keys, if any.
+    const hasKeys = slotMark?.state === "own" || slotMark?.state === "fenced";
+    if (slotMark !== undefined && unreported.includes(slotMark.epoch)) missing.push(owner.slot);
+    else if (hasLost(state, owner)) (hasKeys ? stale : missing).push(owner.slot);
   }
-  return lost;
+  if (missing.length + stale.length === 0) return 0;
+  // Allocated before the epoch of the marks, because a directory that is rebuilt from the marks must not reuse this
+  // number.
+  const incarnation = rows.nextEpoch();
+  const empty = await returnToSources(deps, shard.id, missing);
+  const groups = [
+    { slots: empty, epoch: rows.nextEmptyEpoch() },
+    { slots: stale, epoch: rows.nextEpoch() },
+  ].filter(({ slots }) => slots.length > 0);
+  for (const { slots, epoch } of groups) {
+    await mark(storeOf(shard.id), slots, { epoch, state: "own", after: ALL_MARK_STATES });
+  }
+  rows.publish(() => {
+    rows.saveShard({ ...shard, incarnation });
+    for (const { slots, epoch } of groups) {
+      for (const slot of slots) rows.saveOwner(slot, shard.id, epoch);
+    }
+  });
+  console.warn(
+    `A bootstrap accepted the loss of the shard "${shard.id}": ${empty.length} slots have lost their keys, and ${stale.length} have gone back to older data.`,
+  );
+  return empty.length;
 }
 
 /**

@@ -9,6 +9,7 @@ import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/er
 import type { Clock, Sleep } from "../../shared/kernel/time.ts";
 import { shardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import { locateSlot, type ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
+import type { ShardStore } from "../../shared/protocols/sharding-replica/shard-state.ts";
 import { isFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import type { Sql } from "../sql.ts";
@@ -22,7 +23,6 @@ import {
   promote,
   resumeOldPrimaries,
 } from "./promote-replica.ts";
-import type { ShardStore } from "./redis/migration-scripts.ts";
 import {
   canBeUndone,
   DirectoryRows,

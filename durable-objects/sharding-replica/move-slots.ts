@@ -26,6 +26,7 @@
 
 import type { Clock } from "../../shared/kernel/time.ts";
 import { sequenceOf, TOMBSTONE_MS } from "../../shared/protocols/sharding-replica/sequence.ts";
+import type { ShardStore } from "../../shared/protocols/sharding-replica/shard-state.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   type Change,
@@ -38,7 +39,6 @@ import {
   readDigests,
   removeRecords,
   removeStaleIndexEntries,
-  type ShardStore,
   type SlotChanges,
 } from "./redis/migration-scripts.ts";
 import type { DirectoryRows, Move } from "./rows.ts";

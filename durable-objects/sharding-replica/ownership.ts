@@ -31,6 +31,8 @@ export interface SlotOwner {
   readonly shard: string;
   /** The epoch of the mark `own`; null when the shard does not have this mark yet. */
   readonly since: number | null;
+  /** The slot had data, but no shard has it any more. */
+  readonly isLost?: boolean;
 }
 
 /**
@@ -48,7 +50,7 @@ export function ownersByMarks(
   for (const [slot, shard] of assign(members, SLOTS).entries()) {
     const markedOwner = findOwner(marks, slot);
     if (markedOwner === null && !isNew && !isLossAccepted) return null;
-    owners.push(markedOwner ?? { shard, since: null });
+    owners.push(markedOwner ?? { shard, since: null, isLost: !isNew });
   }
   return owners;
 }

@@ -22,16 +22,15 @@ import {
   MAP_TTL_MS,
   WRITE_ATTEMPT_MS_MAX,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
-import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts";
-import { restoreSourceOwnership, revokeImport } from "./cutover.ts";
-import { type MoveContext, restartMoves } from "./move-slots.ts";
 import {
-  mark,
-  type NewMark,
   readShardState,
   type ShardState,
   type ShardStore,
-} from "./redis/migration-scripts.ts";
+} from "../../shared/protocols/sharding-replica/shard-state.ts";
+import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts";
+import { restoreSourceOwnership, revokeImport } from "./cutover.ts";
+import { type MoveContext, restartMoves } from "./move-slots.ts";
+import { ALL_MARK_STATES, mark, type NewMark } from "./redis/migration-scripts.ts";
 import { isInCutover, type ShardRow } from "./rows.ts";
 
 export interface PromotionContext extends MoveContext {
@@ -64,8 +63,6 @@ export type Promotion =
 const CATCH_UP_MS_MAX = 2_000;
 const POLL_INTERVAL_MS = 20;
 
-const ALL_MARK_STATES = ["absent", "own", "fenced", "importing", "gone"] as const;
-
 interface Candidate {
   readonly id: string;
   readonly database: string;
@@ -78,19 +75,20 @@ export async function promote(
   replicas: StoreShard["replicas"],
 ): Promise<Promotion> {
   const { rows, clock } = context;
-  const findCandidate = () => findMostAdvancedReplica(context, row.id, replicas);
-  const initialCandidate = await findCandidate();
-  if (initialCandidate === null) return await resumeOldPrimary(context, row);
+  const candidates = await findCandidates(context, row.id, replicas);
+  if (candidates.length === 0) return await resumeOldPrimary(context, row);
   const fence = await fenceOldPrimary(context, row);
-  const candidate = await (fence === null
-    ? findCandidate()
-    : waitForCatchUp(context, row.id, initialCandidate, fence));
+  const candidate =
+    fence === null
+      ? ((await findCandidates(context, row.id, replicas))[0] ?? null)
+      : await waitForCatchUp(context, row.id, candidates, fence);
   // A new incarnation signals to sessions that the new primary may lack data that they have seen.
   const incarnation = fence === null ? rows.nextEpoch() : row.incarnation;
   const promoted = { ...row, incarnation };
   const slots = candidate === null ? null : await takeOver(context, promoted, candidate);
   if (candidate === null || slots === null) return await resumeOldPrimary(context, row);
-  const sinceMs = Math.max(0, Math.round(clock() - timeOfSequence(candidate.state.newest)));
+  const newest = Math.max(...candidate.state.sequences);
+  const sinceMs = Math.max(0, Math.round(clock() - timeOfSequence(newest)));
   const lostAtMost = fence === null ? { writes: null, sinceMs } : { writes: 0, sinceMs: 0 };
   return { kind: "promoted", replica: candidate.id, lostAtMost: { ...lostAtMost, slots } };
 }
@@ -120,18 +118,20 @@ export async function resumeOldPrimaries(context: PromotionContext): Promise<voi
   }
 }
 
-async function findMostAdvancedReplica(
+/** Returns the replicas that respond and have data, the most advanced first. */
+async function findCandidates(
   { storeAt }: PromotionContext,
   shard: string,
   replicas: StoreShard["replicas"],
-): Promise<Candidate | null> {
+): Promise<readonly Candidate[]> {
   const candidates = await Promise.all(
     replicas.map(async ({ id, database }) => {
       const state = await orNull(readShardState(storeAt(database, shard)));
       return state === null || state.marks.size === 0 ? [] : [{ id, database, state }];
     }),
   );
-  return candidates.flat().sort((a, b) => b.state.sequences - a.state.sequences)[0] ?? null;
+  const progress = ({ state }: Candidate) => state.sequences.reduce((sum, last) => sum + last, 0);
+  return candidates.flat().sort((a, b) => progress(b) - progress(a));
 }
 
 /**
@@ -155,18 +155,23 @@ async function fenceOldPrimary(context: PromotionContext, row: ShardRow): Promis
   return rejectedSlots === null || hasLostAll ? null : epoch;
 }
 
-/** Waits until the candidate has received the fence. Returns null when that takes too long. */
+/**
+ * Waits until a candidate has received the fence, and returns null when that takes too long. It watches all of them,
+ * because the most advanced one may have stopped following the primary.
+ */
 async function waitForCatchUp(
-  { clock, sleep, storeAt }: PromotionContext,
+  context: PromotionContext,
   shard: string,
-  candidate: Candidate,
+  candidates: readonly Candidate[],
   fence: number,
 ): Promise<Candidate | null> {
+  const { clock, sleep } = context;
   const deadlineMs = clock() + CATCH_UP_MS_MAX;
   for (;;) {
-    const state = await orNull(readShardState(storeAt(candidate.database, shard)));
-    const hasMark = [...(state?.marks.values() ?? [])].some(({ epoch }) => epoch === fence);
-    if (state !== null && hasMark) return { ...candidate, state };
+    const caughtUp = (await findCandidates(context, shard, candidates)).find(({ state }) =>
+      [...state.marks.values()].some(({ epoch }) => epoch === fence),
+    );
+    if (caughtUp !== undefined) return caughtUp;
     if (clock() >= deadlineMs) return null;
     await sleep(POLL_INTERVAL_MS);
   }

@@ -125,6 +125,9 @@ const RETAINED_MIGRATIONS_MAX = 100;
 /** Alias for the ID of the newest migration. */
 const LATEST = "latest";
 
+/** Takes the place of a migration's ID in the notices that an unfinished bootstrap leaves for its retry. */
+const BOOTSTRAP = "bootstrap";
+
 const WHERE_LATEST = "WHERE rowid = (SELECT MAX(rowid) FROM migrations)";
 
 /** False once the sources are being emptied or the migration is already being rolled back. */
@@ -149,6 +152,21 @@ export class DirectoryRows {
   nextEpoch(): number {
     this.#sql.exec("UPDATE epochs SET last = last + 1");
     return this.#read<{ last: number }>("SELECT last FROM epochs")[0]?.last ?? 0;
+  }
+
+  /** Allocates the epoch for the marks of slots that start empty, and remembers it until a bootstrap has reported them. */
+  nextEmptyEpoch(): number {
+    const epoch = this.nextEpoch();
+    this.addNotice(BOOTSTRAP, String(epoch));
+    return epoch;
+  }
+
+  emptyEpochs(): readonly number[] {
+    return this.notices(BOOTSTRAP).map(Number);
+  }
+
+  forgetEmptyEpochs(): void {
+    this.#sql.exec("DELETE FROM notices WHERE migration = ?", BOOTSTRAP);
   }
 
   /** Returns the shard map, or null before the first `publish`. */

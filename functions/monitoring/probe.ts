@@ -6,7 +6,6 @@
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after } from "../../shared/kernel/time.ts";
-import { isEvictionOn } from "../../shared/redis/eviction.ts";
 import { HUB_NOT_BOUND_MESSAGE } from "../http/metrics/hub-binding.ts";
 import { STORE_LIMITS } from "../http/problems/store-limits.ts";
 import type { Deps } from "../runtime/deps.ts";
@@ -54,34 +53,6 @@ export function probeStores(
   const select = () =>
     postgres.port(scope).query("SELECT 1", [], { timeoutMs: POSTGRES_TIMEOUT_MS });
   return Promise.all([...redis, probe("postgres", select)]);
-}
-
-/** An isolate queries a database without eviction at most this often. */
-const EVICTION_CHECK_INTERVAL_MS = 5 * 60_000;
-
-/** Returns those of the Redis databases that have eviction on. One that does not say counts as having it off. */
-export async function findEvicting(
-  { isolate, traffic, clock, caches }: Deps,
-  names: readonly string[],
-): Promise<string[]> {
-  const scope = { traffic, deadline: deadlineAfter(clock, PROBES_DEADLINE_MS) };
-  const cacheOptions = { entriesMax: isolate.redisByName.size, ttlMs: EVICTION_CHECK_INTERVAL_MS };
-  const cleared = caches.named<true>("without-eviction", cacheOptions);
-  const evicts = async (name: string) => {
-    const redis = isolate.redisByName.get(name)?.port(scope);
-    if (redis === undefined || cleared.get(name, clock())) return false;
-    try {
-      const info = await redis.command(["INFO"], { timeoutMs: PROBE_TIMEOUT_MS });
-      if (isEvictionOn(String(info))) return true;
-    } catch (error) {
-      if (!(error instanceof UpstreamError)) throw error;
-      if (error.fault !== "refused") return false;
-    }
-    cleared.set(name, true, clock());
-    return false;
-  };
-  const results = await Promise.all(names.map(evicts));
-  return names.filter((_, at) => results[at]);
 }
 
 export function probeCoordinators({ isolate, traffic, clock }: Deps): Promise<DependencyState[]> {

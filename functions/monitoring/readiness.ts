@@ -16,9 +16,9 @@ import type { Deps } from "../runtime/deps.ts";
 import { objectBinding } from "../runtime/durable-object-call.ts";
 import { type Alert, evaluateAlerts, type Findings, isSuspect, listAlertLimits } from "./alerts.ts";
 import { queryHub, runDueProbes } from "./health-check.ts";
+import { inspectRedis } from "./inspect-redis.ts";
 import {
   type DependencyState,
-  findEvicting,
   listUnconfigured,
   POSTGRES_TIMEOUT_MS,
   PROBE_TIMEOUT_MS,
@@ -143,9 +143,8 @@ async function probeRedis(deps: Deps): Promise<{
   readonly states: readonly DependencyState[];
   readonly warnings: readonly string[];
 }> {
-  const states = await probeStores(deps, (name) => name !== "postgres");
-  const responding = states.flatMap(({ name, state }) => (state === "up" ? [name] : []));
-  const evicting = await findEvicting(deps, responding);
+  const probed = await probeStores(deps, (name) => name !== "postgres");
+  const { states, evicting } = await inspectRedis(deps, probed);
   return { states, warnings: evicting.length === 0 ? [] : [evictionWarning(evicting)] };
 }
 

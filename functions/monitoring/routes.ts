@@ -6,6 +6,7 @@ import { contentReply, json } from "../http/reply.ts";
 import type { Deps } from "../runtime/deps.ts";
 import { evaluateAlerts, isSuspect, needsProbe } from "./alerts.ts";
 import { queryHub, runDueProbes } from "./health-check.ts";
+import { inspectRedis } from "./inspect-redis.ts";
 import { probeStores } from "./probe.ts";
 import { type ReadinessOptions, recentReadiness } from "./readiness.ts";
 
@@ -116,13 +117,13 @@ export function monitoringRoutes(options: ReadinessOptions): Endpoint[] {
 async function metricsText(deps: Deps): Promise<string> {
   const check = await queryHub(deps, deps, true);
   const { totals, gauges, failing } = check;
-  const [findings, probeResults] = await Promise.all([
+  const [findings, { states }] = await Promise.all([
     runDueProbes(deps, check),
     probeStores(deps, (name) =>
       failing.some((failure) => needsProbe(failure) && isSuspect(name, failure)),
-    ),
+    ).then((probed) => inspectRedis(deps, probed)),
   ]);
-  const alerts = evaluateAlerts(deps.config, findings, probeResults).map(
+  const alerts = evaluateAlerts(deps.config, findings, states).map(
     ({ cause, labels }): Gauge => ["alarm", { cause, ...labels }, 1],
   );
   const alertGauges: Gauge[] = alerts.length === 0 ? [["alarm", {}, 0]] : alerts;

@@ -27,8 +27,13 @@ describe("a shard that was removed and is no longer configured", () => {
     const context = createFixture({ sql: memorySql(), shards: [], redisNamed }).isolate().request();
     const gone = { id: "gone", incarnation: 1, primary: "", replicas: [] };
     const map = { epoch: 1, shards: [gone], owners: [], since: [] };
-    expect(await shardStates(context, map)).toEqual([
-      { id: "gone", slots: 0, primary: { state: "down", lagMs: null }, replicas: [] },
+    expect(await shardStates(context, { map, moving: [] })).toEqual([
+      {
+        id: "gone",
+        slots: 0,
+        primary: { state: "down", detail: expect.stringContaining("REDIS_SHARDS"), lagMs: null },
+        replicas: [],
+      },
     ]);
   });
 });

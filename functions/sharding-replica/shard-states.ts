@@ -1,83 +1,147 @@
 /**
  * @module
- * The state of the shards: which databases respond, and how far replicas lag behind their primary.
+ * The state of the shards, read from their databases: which ones work, and how far replicas lag behind their primary.
  */
+import type { Overview } from "../../durable-objects/sharding-replica/directory.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import type { ShardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import { timeOfSequence } from "../../shared/protocols/sharding-replica/sequence.ts";
-import type { MappedShard, ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
-import type { RedisPort } from "../../shared/redis/port.ts";
-import { integer, list } from "../../shared/redis/reply.ts";
+import type { MappedShard } from "../../shared/protocols/sharding-replica/shard-map.ts";
+import {
+  hasLost,
+  readShardState,
+  type ShardState,
+} from "../../shared/protocols/sharding-replica/shard-state.ts";
+import { explainDetached } from "../../shared/redis/replication.ts";
+import { text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import { connectPrimary, keysOf, type ShardingContext } from "./context.ts";
-import sequencesSource from "./redis/sequences.lua";
+import probeWriteSource from "./redis/probe-write.lua";
+import { explainRejection } from "./rejected-writes.ts";
 
 export interface StoreState {
   readonly state: "up" | "down";
+  /** Why the database is down. */
+  readonly detail?: string;
   /**
    * The database has every write that is older than this. Null if the lag is unknown because a database did not
-   * respond.
+   * respond or has lost data.
    */
   readonly lagMs: number | null;
 }
 
-export interface ShardState {
+export interface ListedShard {
   readonly id: string;
   readonly slots: number;
   readonly primary: StoreState;
-
   readonly replicas: readonly (StoreState & { readonly database: string })[];
 }
 
-/** How long to wait for one database. */
-const QUERY_TIMEOUT_MS = 300;
+interface OwnedSlot {
+  readonly slot: number;
+  readonly since: number;
+  readonly isMoving: boolean;
+}
 
-/** Queries every database once, in parallel. */
-export function shardStates(
+/** How long to wait for one database. */
+const QUERY_OPTIONS = { timeoutMs: 300 } as const;
+
+const NO_RESPONSE = "It does not respond. Check that it is running, and its entry in REDIS_SHARDS.";
+const LOST_DATA =
+  'It has lost data, or its address in REDIS_SHARDS is wrong. Follow "Shards that lost data" in docs/recovery.md.';
+const PAUSED =
+  "A promotion has paused its writes. If that promotion was interrupted, run it again.";
+
+export async function shardStates(
   context: ShardingContext,
-  map: ShardMap,
-): Promise<readonly ShardState[]> {
-  const slots = new Map<number, number>();
-  for (const owner of map.owners) slots.set(owner, (slots.get(owner) ?? 0) + 1);
-  return Promise.all(
-    map.shards.map((shard, index) => readShardState(context, shard, slots.get(index) ?? 0)),
+  { map, moving }: Pick<Overview, "map" | "moving">,
+): Promise<readonly ListedShard[]> {
+  const movingSlots = new Set(moving.map(({ slot }) => slot));
+  const slots = map.since.map((since, slot) => ({ slot, since, isMoving: movingSlots.has(slot) }));
+  const inspected = await Promise.all(
+    map.shards.map(async (shard, index) => {
+      const owned = slots.filter(({ slot }) => map.owners[slot] === index);
+      return { shard, listed: await inspectShard(context, shard, owned) };
+    }),
+  );
+  // In a second round, because a call that queues for one of the six connections uses up its timeout.
+  return await Promise.all(
+    inspected.map(({ shard, listed }) => checkReplication(context, shard, listed)),
   );
 }
 
-async function readShardState(
+async function inspectShard(
   context: ShardingContext,
   shard: MappedShard,
-  slots: number,
-): Promise<ShardState> {
-  const readSequences = async (redisOf: () => RedisPort): Promise<readonly number[] | null> => {
-    try {
-      return await lastSequences(redisOf(), keysOf(context, shard.id), QUERY_TIMEOUT_MS);
-    } catch (error) {
-      // A shard that was removed may no longer be configured.
-      if (!(error instanceof UpstreamError || error instanceof NotConfigured)) throw error;
-      return null;
-    }
-  };
-  const [primary, ...replicas] = await Promise.all([
-    readSequences(() => connectPrimary(context, shard)),
-    ...shard.replicas.map((database) => readSequences(() => context.redisNamed(database))),
+  owned: readonly OwnedSlot[],
+): Promise<ListedShard> {
+  const keys = keysOf(context, shard.id);
+  const [primary, probed, ...replicas] = await Promise.all([
+    settle(() => readShardState({ redis: connectPrimary(context, shard), keys }, QUERY_OPTIONS)),
+    settle(() => probeWrite(connectPrimary(context, shard), [], [], QUERY_OPTIONS)),
+    ...shard.replicas.map((name) =>
+      settle(() => readShardState({ redis: context.redisNamed(name), keys }, QUERY_OPTIONS)),
+    ),
   ]);
-  const nowMs = context.attempts.clock();
+  const isIntact = !(primary instanceof Error) && !owned.some((slot) => hasLost(primary, slot));
+  const rejection = probed instanceof UpstreamError ? explainRejection(probed) : undefined;
+  const replicaState = (replica: ShardState | Error | undefined): StoreState => {
+    if (replica === undefined || replica instanceof Error) return toState(NO_RESPONSE, null);
+    if (isIntact) {
+      const lagMs = computeLagMs(primary.sequences, replica.sequences, context.attempts.clock());
+      return toState(undefined, lagMs);
+    }
+    // Without a primary to copy from, what matters is whether the replica can be promoted.
+    return toState(owned.length > 0 && replica.marks.size === 0 ? LOST_DATA : undefined, null);
+  };
   return {
     id: shard.id,
-    slots,
-    primary: primary ? { state: "up", lagMs: 0 } : { state: "down", lagMs: null },
-    replicas: shard.replicas.map((database, index) => {
-      const sequences = replicas[index] ?? null;
-      if (sequences === null) return { database, state: "down", lagMs: null };
-      return {
-        database,
-        state: "up",
-        lagMs: primary ? computeLagMs(primary, sequences, nowMs) : null,
-      };
-    }),
+    slots: owned.length,
+    primary: toState(rejection ?? findFault(primary, owned), isIntact ? 0 : null),
+    replicas: shard.replicas.map((database, at) => ({ database, ...replicaState(replicas[at]) })),
   };
+}
+
+function findFault(primary: ShardState | Error, owned: readonly OwnedSlot[]): string | undefined {
+  if (primary instanceof Error) return NO_RESPONSE;
+  if (owned.some((slot) => hasLost(primary, slot))) return LOST_DATA;
+  const isFenced = ({ slot }: OwnedSlot) => primary.marks.get(slot)?.state === "fenced";
+  return owned.some((slot) => !slot.isMoving && isFenced(slot)) ? PAUSED : undefined;
+}
+
+/** Finds the replicas that no longer copy a working primary. On a quiet shard, their lag does not reveal that. */
+async function checkReplication(
+  context: ShardingContext,
+  { primary }: MappedShard,
+  listed: ListedShard,
+): Promise<ListedShard> {
+  if (primary === null || listed.primary.state === "down" || listed.replicas.length === 0)
+    return listed;
+  const readInfo = async (name: string) => {
+    const info = await settle(() => context.redisNamed(name).command(["INFO"], QUERY_OPTIONS));
+    return typeof info === "string" ? info : "";
+  };
+  const primaryInfo = readInfo(primary);
+  const replicas = listed.replicas.map(async (replica) => {
+    if (replica.state === "down") return replica;
+    const info = { replica: await readInfo(replica.database), primary: await primaryInfo };
+    return { ...replica, ...toState(explainDetached(info), replica.lagMs) };
+  });
+  return { ...listed, replicas: await Promise.all(replicas) };
+}
+
+function toState(detail: string | undefined, lagMs: number | null): StoreState {
+  return detail === undefined ? { state: "up", lagMs } : { state: "down", detail, lagMs };
+}
+
+/** Returns a database's failure instead of throwing it. A shard that was removed may no longer be configured. */
+async function settle<Reply>(call: () => Promise<Reply>): Promise<Reply | Error> {
+  try {
+    return await call();
+  } catch (error) {
+    if (error instanceof UpstreamError || error instanceof NotConfigured) return error;
+    throw error;
+  }
 }
 
 /**
@@ -95,19 +159,4 @@ export function computeLagMs(
   return Math.max(1, Math.round(nowMs - timeOfSequence(newest)));
 }
 
-/**
- * Reads the last sequence number of each stripe from a primary or a replica. The number is 0 for a stripe without
- * writes.
- */
-function lastSequences(
-  redis: RedisPort,
-  keys: ShardKeys,
-  timeoutMs: number,
-): Promise<readonly number[]> {
-  return runSequences(redis, keys.stripes(), [], { timeoutMs });
-}
-
-const runSequences = defineScript<readonly string[], [], readonly number[]>(
-  sequencesSource,
-  (reply) => list(reply).map(integer),
-);
+const probeWrite = defineScript<[], [], string>(probeWriteSource, text);

@@ -37,6 +37,7 @@ import {
   sharedSleep,
 } from "./context.ts";
 import { type MemberWrite, type ShardWritten, writeRecords } from "./redis/records.ts";
+import { logRejection } from "./rejected-writes.ts";
 
 export interface Writes {
   readonly writes: readonly MemberWrite[];
@@ -205,6 +206,7 @@ async function writeShard(
     });
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
+    logRejection(id, error, context.attempts.clock());
     return writes.map((write) => [write, { kind: "failed", error }]);
   }
 }

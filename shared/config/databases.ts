@@ -13,7 +13,7 @@ export interface NamedDatabase {
   readonly isReplica: boolean;
 }
 
-const MAIN_DATABASE = "redis";
+export const MAIN_DATABASE = "redis";
 
 /** Lists all configured Redis databases: `redis`, `node/…`, `shard/…/primary`, `shard/…/replica/…`. */
 export function redisDatabases({ redis, redisNodes, redisShards }: StoresConfig): NamedDatabase[] {

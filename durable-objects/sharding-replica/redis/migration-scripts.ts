@@ -12,6 +12,7 @@ import {
 import type { ShardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
 import { stripeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
+import type { ShardStore } from "../../../shared/protocols/sharding-replica/shard-state.ts";
 import {
   type Mark,
   type MarkState,
@@ -19,7 +20,7 @@ import {
 } from "../../../shared/protocols/sharding-replica/slot-marks.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
-import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
+import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import leftoversSource from "./clean-expiry-index.lua";
@@ -28,15 +29,10 @@ import exportSource from "./export.lua";
 import importSource from "./import.lua";
 import changesSource from "./list-changes.lua";
 import pruneSource from "./prune.lua";
-import stateSource from "./read-shard-state.lua";
 import removeSource from "./remove.lua";
 import markSource from "./set-slot-marks.lua";
 
-/** One database of a shard, and the names of its keys. */
-export interface ShardStore {
-  readonly redis: RedisPort;
-  readonly keys: ShardKeys;
-}
+export const ALL_MARK_STATES = ["absent", "own", "fenced", "importing", "gone"] as const;
 
 export interface NewMark {
   readonly epoch: number;
@@ -274,34 +270,3 @@ export function readDigests(
 const runDigest = defineScript<string[], [number], readonly string[]>(digestSource, (reply) =>
   list(reply).map(text),
 );
-
-export interface ShardState {
-  /** The marks by slot. */
-  readonly marks: ReadonlyMap<number, Mark>;
-  /** The sum of the last sequence numbers of all stripes. The replica with the higher sum is more up to date. */
-  readonly sequences: number;
-  /** The highest sequence number in any stripe. */
-  readonly newest: number;
-}
-
-export function readShardState({ redis, keys }: ShardStore): Promise<ShardState> {
-  return runState(redis, keys.stripes(), []);
-}
-
-const runState = defineScript<readonly string[], [], ShardState>(stateSource, (reply) => {
-  const marks = new Map<number, Mark>();
-  let [sequences, newest] = [0, 0];
-  for (const fields of list(reply).map(list)) {
-    for (let at = 0; at < fields.length; at += 2) {
-      if (fields[at] === "last") {
-        const last = integer(fields[at + 1]);
-        sequences += last;
-        newest = Math.max(newest, last);
-        continue;
-      }
-      const mark = parseMark(text(fields[at + 1]));
-      if (mark !== null) marks.set(integer(fields[at]), mark);
-    }
-  }
-  return { marks, sequences, newest };
-});

@@ -221,7 +221,7 @@ export const BOOTSTRAP = {
   replies: {
     202: {
       description:
-        "The lost slots are served as empty. Slots that had just moved get their data back from their previous shard, if it still has it",
+        "The lost keys now read as missing, and can be written again. Slots that had just moved get their data back from their previous shard, if it still has it",
       schema: BootstrapReply,
     },
   },

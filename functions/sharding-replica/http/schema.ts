@@ -59,10 +59,14 @@ export const MsetReply = z.object({
 });
 
 const StoreState = z.object({
-  state: z.enum(["up", "down"]),
+  state: z.enum(["up", "down"]).meta({
+    description:
+      "`down`: the database does not respond or has lost data, a primary rejects writes, or a replica is not copying its working primary",
+  }),
+  detail: z.string().optional().meta({ description: "Why the database is down" }),
   lagMs: z.int().nullable().meta({
     description:
-      "Replication lag: the database has every write older than this. Null if it is unknown because a database is not responding",
+      "Replication lag: the database has every write older than this. Null if it is unknown because a database is not responding or has lost data",
   }),
 });
 
@@ -150,5 +154,8 @@ export const BootstrapBody = z.strictObject({
     .meta({ description: "Confirms that you accept the loss of the shards' data" }),
 });
 export const BootstrapReply = z.object({
-  emptySlots: z.int().meta({ description: "How many slots are served as empty" }),
+  emptySlots: z.int().meta({
+    description:
+      "How many of the 1,024 slots lost their keys, which now read as missing. It includes the slots of an earlier call that failed halfway",
+  }),
 });

@@ -28,6 +28,9 @@ import { createContext, type RequestContext } from "./request-context.ts";
  */
 const FAILOVER_TIMEOUT_MS = 15_000;
 
+/** Timeout of a bootstrap. It outlasts the directory's retries, which could otherwise succeed after the call has failed. */
+const BOOTSTRAP_TIMEOUT_MS = 15_000;
+
 const READ_CALL_OPTIONS = { outcome: "not_applied" } as const;
 const WRITE_CALL_OPTIONS = { outcome: "unknown" } as const;
 
@@ -35,7 +38,7 @@ export const shardRoutes = [
   endpoint("GET /shards", GET_SHARDS, async (call) => {
     const context = createContext(call);
     const overview = await fetchOverview(context);
-    const states = await shardStates(context, overview.map);
+    const states = await shardStates(context, overview);
     const shards = states.map(({ replicas, ...shard }) => ({
       ...shard,
       state: membershipState(overview, shard.id, shard.slots),
@@ -86,10 +89,10 @@ export const shardRoutes = [
     return json({ promoted: reply.replica, lostAtMost: { ...reply.lostAtMost } }, 202);
   }),
   endpoint("POST /bootstrap", BOOTSTRAP, async (call) => {
+    call.deps.extendDeadline(BOOTSTRAP_TIMEOUT_MS);
+    const options = { ...WRITE_CALL_OPTIONS, timeoutMs: BOOTSTRAP_TIMEOUT_MS };
     const { directory } = createContext(call);
-    const emptySlots = await callDirectory(directory, WRITE_CALL_OPTIONS, (stub) =>
-      stub.acceptLoss(),
-    );
+    const emptySlots = await callDirectory(directory, options, (stub) => stub.acceptLoss());
     return json({ emptySlots }, 202);
   }),
 ];

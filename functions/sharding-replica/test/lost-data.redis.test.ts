@@ -1,8 +1,11 @@
 import { beforeEach, describe, expect, it } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { useBareRedis, useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { locateSlot, MAP_TTL_MS } from "../../../shared/protocols/sharding-replica/shard-map.ts";
+import type { RedisPort } from "../../../shared/redis/port.ts";
 import { toMember } from "../redis/records.ts";
 import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
@@ -58,6 +61,66 @@ describe("a shard that comes back empty", () => {
   });
 });
 
+describe("a bootstrap that fails", () => {
+  type Failure = "down" | "rejects writes" | "loses replies to writes";
+
+  /** Empties the shards a and b, and lets b fail during the first bootstrap. Returns how many slots they own. */
+  async function failBootstrap(failure: Failure, directoryRows?: "lost"): Promise<number> {
+    let isFailing = false;
+    const failing: RedisPort = {
+      command: redis.command,
+      async script(script, ...call) {
+        if (!isFailing || (script.isReadOnly && failure !== "down"))
+          return await redis.script(script, ...call);
+        if (failure === "loses replies to writes") await redis.script(script, ...call);
+        throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
+      },
+    };
+    const shards = SHARDS.map((shard) => ({ ...shard, primary: shard.id }));
+    const redisNamed = (name: string) => (name === "b" ? failing : redis);
+    const sql = memorySql();
+    fixture = createFixture({ sql, shards, redisNamed });
+    const owners = (await fixture.directory.overview())?.map.owners ?? [];
+    await filled();
+    await empty("a");
+    await empty("b");
+    const rows = directoryRows === "lost" ? memorySql() : sql;
+    isFailing = true;
+    await expect(fixture.replaceDirectory(rows).acceptLoss()).rejects.toThrow("timeout");
+    isFailing = false;
+    fixture.replaceDirectory(rows);
+    return owners.filter((owner) => owner < 2).length;
+  }
+
+  it("because a primary is down accepts no loss", async () => {
+    await failBootstrap("down");
+    for (const key of KEYS) {
+      const kind = (await shardOf(key)) === "c" ? "read" : "lost";
+      expect((await fixture.isolate().get(newSession(), key)).kind, key).toBe(kind);
+    }
+  });
+
+  it.for<[Failure, "lost"?]>([
+    ["down"],
+    ["rejects writes"],
+    ["loses replies to writes"],
+    ["rejects writes", "lost"],
+  ])(
+    "leaves it to its retry to report every empty slot: %s, %s",
+    async ([failure, directoryRows]) => {
+      const warnings = spyOnLog("warn");
+      const lostSlots = await failBootstrap(failure, directoryRows);
+      expect(await fixture.directory.acceptLoss()).toBe(lostSlots);
+      expect(warnings).toHaveBeenCalledWith(expect.stringMatching(/shard "b": 34\d slots/));
+      expect(await fixture.directory.acceptLoss()).toBe(0);
+      for (const key of KEYS) {
+        const value = (await shardOf(key)) === "c" ? key : null;
+        expect(await fixture.isolate().textOf(newSession(), key), key).toBe(value);
+      }
+    },
+  );
+});
+
 describe("a shard whose address changes", () => {
   it("is served by one database at a time, and the other one is reported as lost", async ({
     expect,
@@ -107,7 +170,7 @@ describe("a directory that comes back empty", () => {
     await empty("b");
     fixture.replaceDirectory(memorySql());
     expect(await fixture.directory.map()).toEqual({ kind: "data_lost" });
-    await fixture.directory.acceptLoss();
+    expect(await fixture.directory.acceptLoss()).toBeGreaterThan(300);
     expect(await fixture.directory.map()).toMatchObject({ kind: "map" });
     const shown = new Set<string | null>();
     for (const key of KEYS) shown.add(await fixture.isolate().textOf(newSession(), key));

@@ -66,7 +66,11 @@ export function Data({ kv }: DataProps) {
 }
 
 function Shards({ kv }: KvProps) {
-  const down = <b class="bad">down</b>;
+  const down = (detail?: string) => (
+    <>
+      <b class="bad">down</b> {detail}
+    </>
+  );
   return (
     <Loaded
       load={() => kv.request("GET /sharding-replica/shards")}
@@ -82,11 +86,11 @@ function Shards({ kv }: KvProps) {
               Shard: ({ id }) => id,
               State: ({ state }) => state,
               Slots: ({ slots }) => slots,
-              Primary: ({ primary }) => (primary.state === "up" ? "up" : down),
+              Primary: ({ primary }) => (primary.state === "up" ? "up" : down(primary.detail)),
               Replicas: ({ replicas }) =>
-                replicas.map(({ id, state, lagMs }) => (
+                replicas.map(({ id, state, lagMs, detail }) => (
                   <div key={id}>
-                    {id}: {state === "up" ? formatLag(lagMs) : down}
+                    {id}: {state === "up" ? formatLag(lagMs) : down(detail)}
                   </div>
                 )),
             }}
@@ -133,7 +137,7 @@ function FailOver({ kv, id, primary }: KvProps & Pick<Shard, "id" | "primary">) 
   const risk =
     primary.state === "up"
       ? `is reachable, so nothing is lost. Writes to ${id} wait for up to 2 seconds.`
-      : "is unreachable, so its last writes may be lost permanently. This takes up to 15 seconds.";
+      : "is down, so its last writes may be lost permanently. This takes up to 15 seconds.";
   return (
     <Command
       label={`Fail over ${id}`}

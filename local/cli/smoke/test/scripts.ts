@@ -19,7 +19,7 @@ export const NOT_REACHED: readonly string[] = [
   // These scripts set up nodes and shards, so `smoke` runs them only on a new deployment.
   ...inFolder(RING, "assign-identity", "admit-node", "promise", "mark-recovered", "recover-key"),
   ...inFolder(QUORUM, "join-as-candidate", "admit-voter"),
-  ...inFolder(SHARDS, "set-slot-marks", "read-shard-state"),
+  ...inFolder(SHARDS, "set-slot-marks"),
   // Alarms run these scripts in the background, during a run or long after it. No response shows their results.
   ...inFolder(
     RING,
