@@ -148,6 +148,15 @@ export default defineConfig({
     maxWorkers: Math.max(4, availableParallelism()),
     // Vitest's performance hints look like warnings, and advise against isolating the files that need it.
     experimental: { diagnostics: false },
+    coverage: {
+      // workerd does not offer V8's coverage.
+      provider: "istanbul",
+      include: ["{durable-objects,functions,shared}/**/*.ts"],
+      exclude: ["**/test/**", "**/*.d.ts", "functions/console/**"],
+      reporter: ["text-summary", "html"],
+      reportsDirectory: ".local/coverage",
+      reportOnFailure: true,
+    },
     globalSetup: [
       "./local/testing/runner/global-setup.ts",
       "./local/testing/runner/hide-runtime-notices.ts",

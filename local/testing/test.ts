@@ -35,6 +35,10 @@ const { options, operands, passedOn } = readCommandLine({
       help: "also run the exhaustive tests, and the end-to-end tests of the package and the commands",
     },
     strict: { kind: "flag", help: "do not rerun failed files" },
+    coverage: {
+      kind: "flag",
+      help: "also measure the coverage of the library, and write a report to .local/coverage",
+    },
     project: {
       kind: "text",
       value: "NAME",
@@ -51,7 +55,7 @@ const { options, operands, passedOn } = readCommandLine({
   passedOn: "for vitest",
 });
 
-const { all, strict, project, "test-name": testName } = options;
+const { all, strict, coverage, project, "test-name": testName } = options;
 /** A test that is selected by its file, name or project always runs. */
 const omitsSlowTests = !all && project === null && testName === null && operands.length === 0;
 
@@ -76,7 +80,8 @@ async function runTests(): Promise<RunResult> {
     ...passedOn,
   ];
   // The files come first, because an option without a value would consume the next argument.
-  const first = await runVitest([...operands, ...args]);
+  // A rerun measures no coverage, because it would replace the report.
+  const first = await runVitest([...operands, ...args, ...(coverage ? ["--coverage"] : [])]);
   if (strict) return first;
   const runAlone = (path: string) => runVitest([path, ...withoutShard(args)]);
   return await rerunFailedFiles(first, { runAlone, log });
