@@ -4,7 +4,7 @@
  * ends only while no handler is at work, because one may still cancel that message.
  */
 import type { Invoke } from "../../../shared/client/methods/invoke.ts";
-import { paginate } from "../../../shared/client/methods/pages.ts";
+import { allEntries } from "../../../shared/client/methods/pages.ts";
 import {
   GROUP,
   type InFlightMessage,
@@ -89,8 +89,7 @@ export class FastForward {
     const read = (cursor?: string) =>
       this.#invoke(`GET ${GROUP}/in-flight`, { path, query: { cursor } });
     const messages: InFlightMessage[] = [];
-    for await (const message of paginate(undefined, read, (page) => page.messages))
-      messages.push(message);
+    for await (const message of allEntries(read, (page) => page.messages)) messages.push(message);
     return messages;
   }
 }

@@ -11,7 +11,8 @@ const search = (code: string, at: string, key?: string) => {
     detail: "Rejected.",
     errors: [{ at, message: "" }],
   };
-  return manageTopic(async () => ({ error }), { topic: "t" }).delayed(key ? { key } : {});
+  const timing = { clock: () => 0, deadlineMs: 1_000 };
+  return manageTopic(timing, async () => ({ error }), { topic: "t" }).delayed(key ? { key } : {});
 };
 
 it.for([

@@ -131,7 +131,7 @@ export function createGroup(
   const dispatch = groupDispatcher(service, topicDispatch, path, definition);
   const invoke = invoker(dispatch);
   return {
-    ...manageGroup(dispatch, path),
+    ...manageGroup(service, dispatch, path),
 
     consume(work, options) {
       const consuming = {
@@ -144,9 +144,15 @@ export function createGroup(
     deadLetters(options) {
       const [call, query] = splitOptions(options);
       return paginate(
-        query.cursor,
-        (cursor) =>
-          invoke(`GET ${GROUP}/dead-letters`, { ...call, path, query: { ...query, cursor } }),
+        service,
+        options,
+        (cursor, deadlineMs) =>
+          invoke(`GET ${GROUP}/dead-letters`, {
+            ...call,
+            deadlineMs,
+            path,
+            query: { ...query, cursor },
+          }),
         (page) => page.deadLetters,
       );
     },

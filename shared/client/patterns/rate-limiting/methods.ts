@@ -296,9 +296,14 @@ function limiter(
     limited(options) {
       const [call, fields] = splitOptions(options);
       return paginate(
-        fields.cursor,
-        (cursor) =>
-          invoke(`POST ${LIMITER}/limited`, { ...call, body: { ...fields, policy, cursor } }),
+        service,
+        options,
+        (cursor, deadlineMs) =>
+          invoke(`POST ${LIMITER}/limited`, {
+            ...call,
+            deadlineMs,
+            body: { ...fields, policy, cursor },
+          }),
         (page) => page.keys,
       );
     },
@@ -400,8 +405,15 @@ function rateLimit(
     limited(options) {
       const [call, query] = splitOptions(options);
       return paginate(
-        query.cursor,
-        (cursor) => invoke(`GET ${POLICY}/limited`, { ...call, path, query: { ...query, cursor } }),
+        service,
+        options,
+        (cursor, deadlineMs) =>
+          invoke(`GET ${POLICY}/limited`, {
+            ...call,
+            deadlineMs,
+            path,
+            query: { ...query, cursor },
+          }),
         (page) => page.keys,
       );
     },

@@ -86,8 +86,10 @@ export function sessionStoreApi(service: Service): SessionStoreApi {
     sessionUsers(options) {
       const [call, query] = splitOptions(options);
       return paginate(
-        query.cursor,
-        (cursor) => invoke(`GET ${USERS}`, { ...call, query: { ...query, cursor } }),
+        service,
+        options,
+        (cursor, deadlineMs) =>
+          invoke(`GET ${USERS}`, { ...call, deadlineMs, query: { ...query, cursor } }),
         (page) => page.users,
       );
     },
