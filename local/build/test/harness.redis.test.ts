@@ -87,6 +87,14 @@ describe("a test app", () => {
     expect((await earlier.fetch("/my/role")).status).toBe(401);
   });
 
+  it("sends from a batch, although the mount lists only the stores", async () => {
+    const sender = appForThisTest({ configPath: "stores-only.toml" });
+    await sender.listen();
+    const send = [{ topic: "orders", payload: "order:1" }];
+    await sender.kv.store("shop").batch([{ put: { key: "order:1", value: 5 } }], { send });
+    await expect.poll(() => sender.kv.store("mails").get("order:1")).toBe("sent");
+  });
+
   it("works without stores, and explains a missing mount", async () => {
     const alone = appForThisTest({ mount: "/_kv" }, {});
     await alone.listen();

@@ -9,7 +9,7 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { partNames, SPLITTABLE_LISTS } from "../../../shared/config/split-variables.ts";
 import { DATA_DIR_NAME } from "../../command-support/install-location.ts";
-import { keyHash, readSavedSecrets } from "../../stack/supervisor/secrets.ts";
+import { keyHash, LOCAL_KEY_RIGHTS, readSavedSecrets } from "../../stack/supervisor/secrets.ts";
 import {
   EXAMPLES_VARIABLE,
   pickStoreVariables,
@@ -31,7 +31,7 @@ export function randomId(): string {
 export function testVariables({ key, tenant }: Record<"key" | "tenant", string>) {
   const stores = runStores();
   const listPartNames = SPLITTABLE_LISTS.filter((list) => list in stores).flatMap(partNames);
-  const scopes = ["read", "write", "admin", "operator"];
+  const entry = { id: "edge-kv-testing", sha256: keyHash(key), tenant, ...LOCAL_KEY_RIGHTS };
   return {
     ...Object.fromEntries(listPartNames.map((name) => [name, ""])),
     ...stores,
@@ -40,7 +40,7 @@ export function testVariables({ key, tenant }: Record<"key" | "tenant", string>)
     [EXAMPLES_VARIABLE]: "true",
     SESSION_SECRETS: JSON.stringify({ test: randomId() }),
     // Use the last part of the list, so that the app's own keys keep working.
-    API_KEYS_16: JSON.stringify([{ id: "edge-kv-testing", sha256: keyHash(key), tenant, scopes }]),
+    API_KEYS_16: JSON.stringify([entry]),
   };
 }
 

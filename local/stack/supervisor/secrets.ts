@@ -71,6 +71,15 @@ function randomSecret(): string {
 }
 
 /**
+ * What the main key of a local stack or a test app may do. A store's batch can send without mounted topics only if the key
+ * names their scope. `scopes` must not mix the two forms, and a Worker of an earlier version ignores `localScopes`.
+ */
+export const LOCAL_KEY_RIGHTS = {
+  scopes: ["read", "write", "admin", "operator"],
+  localScopes: ["line-streams:write"],
+} as const;
+
+/**
  * The scopes of a local stack's second API key. It can only read leaderboards, so it is safe to embed in a web page.
  */
 export const PAGE_KEY_SCOPES: readonly KeyScope[] = ["leaderboard:read"];

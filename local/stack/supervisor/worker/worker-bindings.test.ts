@@ -69,7 +69,13 @@ describe("the Worker's bindings", () => {
     expect(API_KEYS).not.toContain(stack.secrets.key);
     const sha256 = createHash("sha256").update(stack.secrets.key).digest("hex");
     expect(JSON.parse(API_KEYS ?? "")).toEqual([
-      { id: "local", sha256, tenant: "main", scopes: ["read", "write", "admin", "operator"] },
+      {
+        id: "local",
+        sha256,
+        tenant: "main",
+        scopes: ["read", "write", "admin", "operator"],
+        localScopes: ["line-streams:write"],
+      },
       {
         id: "page",
         sha256: expect.not.stringMatching(sha256),

@@ -4,7 +4,13 @@
  */
 import { join } from "node:path";
 import { controlPort, type PortBases, sqlPort } from "../ports.ts";
-import { derivePageKey, keyHash, PAGE_KEY_SCOPES, type Secrets } from "../secrets.ts";
+import {
+  derivePageKey,
+  keyHash,
+  LOCAL_KEY_RIGHTS,
+  PAGE_KEY_SCOPES,
+  type Secrets,
+} from "../secrets.ts";
 import type { RedisNode, Topology } from "../topology.ts";
 import type { Isolate } from "./worker-host.ts";
 
@@ -93,7 +99,7 @@ export function workerBindings(
         id: "local",
         sha256: keyHash(secrets.key),
         tenant: stackConfig.tenant,
-        scopes: ["read", "write", "admin", "operator"],
+        ...LOCAL_KEY_RIGHTS,
       },
       {
         id: "page",
