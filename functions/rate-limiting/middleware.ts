@@ -28,6 +28,7 @@ import { clientKey, isUserKey, warnIfUnidentified } from "./client-key.ts";
 import type { LimiterContext } from "./context.ts";
 import { longestRetryAfterMs } from "./decision.ts";
 import { type CallerOptions, identifyCaller, parseUnits } from "./http/caller.ts";
+import { warnOfDoubleCharges } from "./http/double-charges.ts";
 import {
   addHeaders,
   listedPolicies,
@@ -129,7 +130,7 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  *   `Kv-Limiter: fail-open`. `closed`, the default: 503 `limiter_unavailable`. One `closed` policy is enough for a 503,
  *   and so is a wrong Redis token.
  * - It takes one round trip to the store, and none for a caller who is known to be over the limit.
- * - A request counts once, even if the same limiter is registered for both the app and the route.
+ * - A request counts once, however often this limiter is registered. Another with the same policy counts it again, and warns.
  * - Responses carry `RateLimit-Policy` and `RateLimit`. A limiter inside another one adds its policies to these lists.
  * - Put it after `cors()`, which handles browser preflight requests, and after authentication. Put it before anything
  *   that reads the body or is slow.
@@ -185,9 +186,11 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     const constant = constantDecision(policies);
     if (!constant) warnIfUnidentified(caller);
     let sentAtMs = 0;
+    let location: unknown[] = [];
     const checkContext = () => {
       const context = inlineContext(c, tenant);
       sentAtMs = Math.floor(context.attempts.clock());
+      location = [context.store.dependency, context.space.instance, context.space.tenant];
       return context;
     };
     const decision = constant ?? (await decide(c, checkContext, checks));
@@ -200,10 +203,18 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
       charges.set(c, { byPolicy, key, access: () => inlineContext(c, tenant) });
     }
     const isAllowed = isCharged || decision?.kind === "let_pass";
+    const counters = (constant || units === 0 ? [] : policies).map(
+      ({ name, algorithm, counter }) => ({
+        name,
+        id: JSON.stringify([location, algorithm, counter, key]),
+      }),
+    );
+    const forgetCounters = warnOfDoubleCharges(c, counters);
     try {
       if (isAllowed) await next();
       else await rejectRequest(c, decision, options.onLimited);
     } finally {
+      forgetCounters();
       const listed = listedPolicies(c);
       const headers =
         decision === null || decision.kind === "cost_too_high"

@@ -40,6 +40,33 @@ function warnings() {
 }
 
 describe("upstashRateLimit", () => {
+  it("warns if two middlewares charge one request to the same counter", async ({ expect }) => {
+    const [logged, prefix] = [warnings(), newPrefix()];
+    const env = { UPSTASH_REDIS_REST_URL: database.url, UPSTASH_REDIS_REST_TOKEN: database.token };
+    const limit = (options?: { prefix?: string; limiter?: typeof limiter }) =>
+      upstashRateLimit({
+        limiter,
+        prefix,
+        name: prefix,
+        user: () => "ann",
+        timeout: 0,
+        ...options,
+      });
+    const app = new Hono()
+      .get(
+        "/apart",
+        limit(),
+        limit({ prefix: newPrefix() }),
+        limit({ limiter: Ratelimit.fixedWindow(3, "100 d") }),
+      )
+      .get("/same", limit(), limit())
+      .get("*", (c) => c.text("served"));
+    expect((await app.request("/apart", {}, env)).status).toBe(200);
+    expect(logged).toEqual([]);
+    expect((await app.request("/same", {}, env)).status).toBe(200);
+    expect(logged).toEqual([[expect.stringContaining(`request against "${prefix}"`)]]);
+  });
+
   it("continues a count that the plain SDK began, with the headers and the 429 of rateLimit", async ({
     expect,
   }) => {

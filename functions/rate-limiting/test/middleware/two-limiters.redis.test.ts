@@ -3,12 +3,13 @@
  * Several limiters of one app with the same name. `deployed` simulates a deployment by reloading the modules, as a new
  * isolate does.
  */
-import { Hono } from "hono";
+import { type Env, Hono, type MiddlewareHandler } from "hono";
 import { beforeEach, describe, it, type Mock } from "vitest";
 import { resetIsolate } from "../../../../local/testing/reset-isolate.ts";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import type { InlinePolicy } from "../../inline/inline-policies.ts";
+import type { RateLimitOptions } from "../../middleware.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
 import { itOnBothStores } from "../stores/both-stores.ts";
 
@@ -85,6 +86,73 @@ describe("two limiters with one name", () => {
     expect(await call(1)).toEqual([200, 1]);
     expect(await call(0)).toEqual([200, 0]);
     expect(await call(0)).toEqual([429, 0]);
+  });
+});
+
+describe("two limiters in front of one route", () => {
+  type Options = Partial<RateLimitOptions<Env>>;
+  const policy = { name: "api", algorithm: "gcra", ...API } as const;
+
+  /** Returns a function that creates a limiter of a new isolate. */
+  async function newIsolate() {
+    resetIsolate();
+    const { rateLimit } = await import("../../middleware.ts");
+    const isolate = fixture.newIsolate();
+    const access = () => isolate.request();
+    return (options?: Options) =>
+      rateLimit({ access, policies: [policy], user: () => "ann", ...options });
+  }
+
+  const router = (limiter: MiddlewareHandler, path: string) =>
+    new Hono().use(limiter).get(path, (c) => c.text("served"));
+  const routers = (first: MiddlewareHandler, second: MiddlewareHandler) =>
+    new Hono().route("/", router(first, "/orders")).route("/", router(second, "/drivers"));
+
+  async function statuses(app: Hono) {
+    const request = new Request("http://app/drivers");
+    const send = async () => (await app.fetch(request)).status;
+    return [await send(), await send(), await send()];
+  }
+
+  it.for<[string, Options, number[]]>([
+    ["a list", {}, [200, 200, 429]],
+    ["a function", { policies: () => [policy] }, [200, 200, 429]],
+    ["a limit that the first uses up", { cost: () => 4 }, [429, 429, 429]],
+  ])("both count, and warn once, with %s", async ([, options, expected], { expect }) => {
+    const create = await newIsolate();
+    expect(await statuses(routers(create(options), create(options)))).toEqual(expected);
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('request against "api"'));
+  });
+
+  it("warn across an inner app", async ({ expect }) => {
+    const create = await newIsolate();
+    const inner = router(create(), "/drivers");
+    await statuses(new Hono().use(create()).all("*", (c) => inner.fetch(c.req.raw)));
+    expect(warn).toHaveBeenCalledOnce();
+  });
+
+  it.for<[string, Options | null]>([
+    ["the same middleware", null],
+    ["another name", { policies: [{ ...policy, name: "other" }] }],
+    ["another caller", { user: () => "team" }],
+    [
+      "another tenant",
+      {
+        access: () => ({
+          ...fixture.request(),
+          space: { ...fixture.request().space, tenant: "other" },
+        }),
+      },
+    ],
+    ["a function's counter", { policies: () => [policy] }],
+    ["no cost", { cost: () => 0 }],
+  ])("do not warn if the second has %s", async ([, options], { expect }) => {
+    const create = await newIsolate();
+    const first = create();
+    expect(await statuses(routers(first, options ? create(options) : first))).toEqual([
+      200, 200, 200,
+    ]);
+    expect(warn).not.toHaveBeenCalled();
   });
 });
 
