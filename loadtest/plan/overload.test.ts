@@ -1,7 +1,9 @@
 import { assert, describe, it } from "vitest";
 import { REFERENCE_META } from "../protocol/reference.ts";
 import { buildGuideForRun } from "../recommendations/guide.ts";
+import { trustText } from "../recommendations/headlines.ts";
 import { scenarioSections } from "../report/sections/scenarios.ts";
+import { reliabilitySection } from "../report/sections/verification.ts";
 import { summaryFiles } from "../report/summary-files.ts";
 import { guideText } from "../report/terminal-summary.ts";
 import { runSchema, THROUGHPUT_RUN_VERSION } from "../run-file/schema.ts";
@@ -19,13 +21,13 @@ const journey = {
 const older = syntheticRun({ patterns: ["leaderboard"], repeats: 1, plannedMs: 50 });
 const CONTENDED = { failure: { status: 409, error: "contended" } };
 
-/** `behaviors` are those of the overload and the loads after it. */
-async function measure(behaviors: Behavior[], violations: string[] = []) {
+/** `behaviors` are those of the overload and the loads after it, and `earlier` those of the loads before it. */
+async function measure(behaviors: Behavior[], violations: string[] = [], earlier: Behavior[] = []) {
   const plan = planSessions([journey], readLabOptions([]), false)[1];
   assert(plan !== undefined);
   const unknown: number[] = [];
   const generator = scriptedGenerator(
-    ({ expectsRejections }) => (expectsRejections && behaviors.shift()) || {},
+    ({ expectsRejections }) => (expectsRejections ? behaviors : earlier).shift() ?? {},
     (task) => {
       unknown.push(...(task.unknown ?? []));
       return violations;
@@ -65,6 +67,18 @@ describe("a held overload", () => {
       ]);
     },
   );
+
+  it("counts the rejections before it apart from wrong responses", async ({ expect }) => {
+    const busy = { failure: { status: 503, error: "http_503" } };
+    const { guide } = await measure([CONTENDED], [], [{}, {}, busy]);
+    expect(guide.results.isDeployment).toBe(false);
+    const { wrongAnswers } = guide.results.trust;
+    expect(wrongAnswers).toBeGreaterThan(0);
+    expect(trustText(guide.results.trust)).toMatch(
+      new RegExp(` 0 wrong responses out of .*\\(${wrongAnswers} lost or rejected\\)`),
+    );
+    expect(reliabilitySection(guide).markup).toContain("Errors and wrong responses");
+  });
 
   it("excuses neither wrong responses nor lost writes", async ({ expect }) => {
     const wrong = await measure([{ failure: { status: 200, error: "wrong_score" } }]);

@@ -1,7 +1,7 @@
 import { isRejection } from "../protocol/rejections.ts";
 import { scenarioFailures } from "../run-file/scenarios.ts";
 import { CUT_SHORT, isCutShort, type Run, type Session } from "../run-file/schema.ts";
-import { countOutcomes, isInterleaved, loadSpan, sumBy } from "./load-numbers.ts";
+import { isInterleaved, loadSpan, sumBy } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
 import { otherProgramsShare } from "./resources.ts";
 import { SDK_NAME } from "./sdk-comparison.ts";
@@ -23,7 +23,7 @@ export interface Trust {
   readonly answers: number;
   /** Number of errors and wrong responses. */
   readonly wrongAnswers: number;
-  /** How many of `wrongAnswers` a deployment or its edge rejected or lost. Always 0 for a local run. */
+  /** How many of `wrongAnswers` were rejected or lost, which does not make them wrong responses. */
   readonly unanswered: number;
   /** Failed checks of stored data and histories. */
   readonly violations: number;
@@ -39,6 +39,11 @@ export interface Trust {
 
 type Counts = Pick<Trust, "answers" | "wrongAnswers" | "violations"> & {
   readonly failures: readonly string[];
+  readonly errors: readonly {
+    readonly status: number;
+    readonly code: string;
+    readonly count: number;
+  }[];
 };
 
 /** Whether a session or scenario has no doubts, apart from a busy machine. */
@@ -87,7 +92,9 @@ export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
   const interleaved = sessions.filter(
     (session) => session.failures.length === 0 && isInterleaved(session) && !isCutShort(session),
   );
-  const remoteLoads = run.target.kind === "remote" ? sessions.flatMap(({ loads }) => loads) : [];
+  const rejections = patterns
+    .flatMap(({ errors }) => errors)
+    .filter(({ status, code }) => isRejection({ status, error: code }));
   return {
     isTrustworthy: doubts.length === 0,
     isDisturbed: disturbances > 0 && disturbances >= doubts.length,
@@ -96,7 +103,7 @@ export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
     otherProgramsShare: otherProgramsShares.length === 0 ? null : mean(otherProgramsShares),
     answers: sumBy(patterns, ({ answers }) => answers),
     wrongAnswers: sumBy(patterns, ({ wrongAnswers }) => wrongAnswers),
-    unanswered: sumBy(remoteLoads, (load) => countOutcomes(load, isRejection)),
+    unanswered: sumBy(rejections, ({ count }) => count),
     violations: sumBy(patterns, ({ violations }) => violations),
     failedPatterns: patterns.filter(({ failures }) => failures.length > 0).length,
     doubts,

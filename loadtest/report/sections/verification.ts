@@ -72,7 +72,7 @@ export const reliabilitySection = ({ reliability, results }: Guide): Markup => {
         "Pattern",
         ...[
           "Rank",
-          results.isDeployment ? "Errors and wrong responses" : "Wrong responses",
+          results.trust.unanswered > 0 ? "Errors and wrong responses" : "Wrong responses",
           "Failed checks",
           "Error rate, upper bound (95%)",
           ...(hasScenario ? ["Longest outage"] : []),
