@@ -72,7 +72,11 @@ export function marksFor(
   headers.set(TENANT_HEADER, tenant ?? NO_TENANT);
   headers.set(ID_HEADER, id);
   const { cf }: GuardedRequest = request;
-  return cf ? { headers, cf: { ...asRecord(cf), [CF_FIELD]: id } } : { headers };
+  if (!cf) return { headers };
+  const fields: Record<string, unknown> = { ...asRecord(cf), [CF_FIELD]: id };
+  // workerd adds `cacheControl` to the `cacheTtl` of a calling Worker, but rejects a new request that has both.
+  if ("cacheTtl" in fields) delete fields["cacheControl"];
+  return { headers, cf: fields };
 }
 
 /** Vouches for a copy that has those marks, and returns the function to call when its guard ends. */

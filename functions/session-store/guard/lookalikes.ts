@@ -1,7 +1,8 @@
 /**
  * @module
  * The requests that guards are serving in this isolate, listed under headers that a copy keeps. On Cloudflare, `CF-Ray`
- * sets each request apart. Elsewhere two requests can look alike, so a match alone proves nothing.
+ * tells most requests apart, but it is not guaranteed to be unique. Two requests can look alike anywhere, so a match alone
+ * proves nothing.
  */
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";

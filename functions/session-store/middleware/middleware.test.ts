@@ -3,6 +3,7 @@ import { describe, it } from "vitest";
 import { contextFromEnv } from "./env-context.ts";
 import { honoExchange } from "./hono-exchange.ts";
 import { session } from "./middleware.ts";
+import { type WithSessionOptions, withSession } from "./with-session.ts";
 
 /** A request without a cookie calls no store. */
 const ENV = {
@@ -25,4 +26,20 @@ describe("the deadline of session()", () => {
       session({ deadlineMs: 500, access: (c) => contextFromEnv(honoExchange(c)) }),
     ).toThrow("has no effect");
   });
+});
+
+it("shares options with withSession, in both forms of the upgrade steps", async ({ expect }) => {
+  const origins = ["https://www.shop.example"];
+  const inferred = { origins } satisfies WithSessionOptions;
+  const declared: Omit<WithSessionOptions, "allowOrigin"> = { origins };
+  for (const shared of [inferred, declared]) {
+    const app = new Hono()
+      .use(session({ ...shared, optional: true }))
+      .post("/", (c) => withSession(c.req.raw, ENV, () => new Response(), shared));
+    const post = async (Origin: string) =>
+      (await app.request("/", { method: "POST", headers: { Origin } }, ENV)).status;
+    expect([await post("https://www.shop.example"), await post("https://other.example")]).toEqual([
+      200, 403,
+    ]);
+  }
 });

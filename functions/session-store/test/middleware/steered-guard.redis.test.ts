@@ -18,6 +18,7 @@ const APP = `
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { mount } from "hono/mount";
+import { proxy } from "hono/proxy";
 import { session, signInOrThrow, withSession, withVisitor } from "../../index.ts";
 
 const deadlineMs = 10_000;
@@ -56,10 +57,15 @@ function build([step, ...rest], app = new Hono()) {
     case "mount":
       return end(mount((...args) => build(rest).fetch(...args)));
     case "worker":
+    case "proxy":
+    case "ownCf":
       return end(async (c) => {
         const url = new URL(c.req.url);
         url.searchParams.set("steps", JSON.stringify(rest));
-        const response = await c.env.OTHER.fetch(new Request(url, c.req.raw));
+        const { raw } = c.req;
+        if (step.kind === "proxy") return await proxy(url, { raw, customFetch: (sent) => c.env.OTHER.fetch(sent) });
+        const init = step.kind === "ownCf" ? { cf: { cacheTtl: 0 } } : undefined;
+        const response = await c.env.OTHER.fetch(new Request(url, raw), init);
         return new Response(response.body, response);
       });
     case "page":
@@ -284,6 +290,19 @@ describe("the guard of one Worker", () => {
     });
     expect(seen).toEqual(["nobody", `body:${BODY.length}`]);
   });
+
+  it.for(["proxy", "ownCf"])(
+    "serves a guest behind %s only if the next names its tenant",
+    async (way) => {
+      const sent = { cookie: await signIn("north") };
+      const through = (check: string) => send(stepsOf(`optional:south ${way} ${check} page`), sent);
+      expect((await through("optional")).status).toBe(401);
+      expect(await through("optional:south")).toMatchObject({
+        status: 200,
+        seen: ["nobody", "nobody"],
+      });
+    },
+  );
 
   it("hides another tenant's session in the next, without rejecting the request", async () => {
     const steps = stepsOf("optional:south worker optional mount withSession optional:north page");
