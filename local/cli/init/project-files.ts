@@ -104,7 +104,9 @@ export const REGISTER_TYPES = `import type {} from "edge-kv-patterns";
 // Nothing is validated at run time.
 declare module "edge-kv-patterns" {
   interface Register {
-    topics: { orders: { item: string } };
+    topics: {
+      orders: { item: string };
+    };
   }
 }
 `;
