@@ -13,20 +13,22 @@ const app = useStarted(
   (started) => started.stop(),
 );
 
+const backupIn = (folder: string) => ({
+  file: join(folder, "backup"),
+  copy: "test",
+  clientOf: (tenant = "main") => app.client({ tenant }),
+  tenants: ["main"],
+  patterns: ["bloom-sstable"] as const,
+  signal: new AbortController().signal,
+  log() {},
+  onProgress() {},
+});
+
 it("a backup omits unsent messages, and restoring it neither drops nor repeats any", async ({
   expect,
 }) => {
   const [store, topic, folder] = [app.openStore(), uniqueName(), createTempDir()];
-  const backup = {
-    file: join(folder, "backup"),
-    copy: "test",
-    clientOf: (tenant = "main") => app.client({ tenant }),
-    tenants: ["main"],
-    patterns: ["bloom-sstable"] as const,
-    signal: new AbortController().signal,
-    log() {},
-    onProgress() {},
-  };
+  const backup = backupIn(folder);
   const order = (key: string) =>
     store.db.batch([{ put: { key, value: 1 } }], { send: messagesTo(topic, [`mail-${key}`]) });
   const restore = async () => {
@@ -57,4 +59,19 @@ it("a backup omits unsent messages, and restoring it neither drops nor repeats a
   expect(saved).toMatch(/"before".*"after"|"after".*"before"/s);
   expect(saved).not.toContain(topic);
   expect(saved).not.toContain("mail-");
+});
+
+it("an export resumes the stores of all tenants whose alarms Cloudflare has given up on", async ({
+  expect,
+}) => {
+  const [topic, stores] = [uniqueName(), [app.openStore(), app.openStore("store", "acme")]];
+  await app.control("failRedis", { rejects: 1_000 });
+  for (const store of stores) await store.send(messagesTo(topic, ["mail"]));
+  for (const store of stores) await store.crash().then(store.loseAlarm);
+  await app.control("failRedis", {});
+  for (const store of stores) await store.kv.topic(topic).send("before", { key: "k" });
+
+  await exportAll({ ...backupIn(createTempDir()), tenants: null });
+  await app.settle();
+  for (const store of stores) expect(await store.payloads(topic)).toEqual(["before", "mail"]);
 });
