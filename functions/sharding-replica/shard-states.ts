@@ -5,7 +5,10 @@
 import type { Overview } from "../../durable-objects/sharding-replica/directory.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { timeOfSequence } from "../../shared/protocols/sharding-replica/sequence.ts";
-import type { MappedShard } from "../../shared/protocols/sharding-replica/shard-map.ts";
+import {
+  type MappedShard,
+  WRITE_ATTEMPT_MS_MAX,
+} from "../../shared/protocols/sharding-replica/shard-map.ts";
 import {
   hasLost,
   readShardState,
@@ -46,6 +49,10 @@ interface OwnedSlot {
 /** How long to wait for one database. */
 const QUERY_OPTIONS = { timeoutMs: 300 } as const;
 
+/** The probe of a primary gets no more time than a write does. */
+const PROBE_OPTIONS = { ...QUERY_OPTIONS, timeoutMaxMs: WRITE_ATTEMPT_MS_MAX } as const;
+
+const TOO_SLOW = "It takes more than a second to respond, so its writes fail.";
 const NO_RESPONSE = "It does not respond. Check that it is running, and its entry in REDIS_SHARDS.";
 const LOST_DATA =
   'It has lost data, or its address in REDIS_SHARDS is wrong. Follow "Shards that lost data" in docs/recovery.md.';
@@ -76,15 +83,25 @@ async function inspectShard(
   owned: readonly OwnedSlot[],
 ): Promise<ListedShard> {
   const keys = keysOf(context, shard.id);
-  const [primary, probed, ...replicas] = await Promise.all([
+  const probe = () =>
+    settle(() => probeWrite(connectPrimary(context, shard), [], [], PROBE_OPTIONS));
+  const [primary, firstProbe, ...replicas] = await Promise.all([
     settle(() => readShardState({ redis: connectPrimary(context, shard), keys }, QUERY_OPTIONS)),
-    settle(() => probeWrite(connectPrimary(context, shard), [], [], QUERY_OPTIONS)),
+    probe(),
     ...shard.replicas.map((name) =>
       settle(() => readShardState({ redis: context.redisNamed(name), keys }, QUERY_OPTIONS)),
     ),
   ]);
   const isIntact = !(primary instanceof Error) && !owned.some((slot) => hasLost(primary, slot));
+  const isSlow = (probed: unknown) =>
+    !(primary instanceof Error) &&
+    probed instanceof UpstreamError &&
+    probed.fault === "timeout" &&
+    context.attempts.deadline.remainingMs() > 0;
+  // The first probe may have spent its time waiting for a connection.
+  const probed = isSlow(firstProbe) ? await probe() : firstProbe;
   const rejection = probed instanceof UpstreamError ? explainRejection(probed) : undefined;
+  const writeFault = isSlow(probed) ? TOO_SLOW : rejection;
   const replicaState = (replica: ShardState | Error | undefined): StoreState => {
     if (replica === undefined || replica instanceof Error) return toState(NO_RESPONSE, null);
     if (isIntact) {
@@ -97,7 +114,7 @@ async function inspectShard(
   return {
     id: shard.id,
     slots: owned.length,
-    primary: toState(rejection ?? findFault(primary, owned), isIntact ? 0 : null),
+    primary: toState(writeFault ?? findFault(primary, owned), isIntact ? 0 : null),
     replicas: shard.replicas.map((database, at) => ({ database, ...replicaState(replicas[at]) })),
   };
 }

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { Redis } from "ioredis";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { Directory } from "../../../durable-objects/sharding-replica/directory.ts";
+import { FaultEngine } from "../../../local/stack/faults/engine.ts";
 import { startRedisHttp } from "../../../local/stack/redis-http/server.ts";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
@@ -28,14 +29,20 @@ const PATIENTLY = { timeout: 30_000 };
 async function startServer(id: string) {
   const server = await startRedisServer({ args: ["--repl-diskless-sync", "no"] });
   const redis = { host: "127.0.0.1", port: server.port };
-  const http = await startRedisHttp({ nodes: [{ id, port: 0, token: "t", redis }] });
+  const faults = new FaultEngine();
+  const http = await startRedisHttp({ nodes: [{ id, port: 0, token: "t", redis }], faults });
   const direct = new Redis(server.port);
   onTestFinished(async () => {
     direct.disconnect();
     await http.close();
     await server.stop();
   });
-  return { port: server.port, direct, address: { id, url: http.nodes.get(id)?.url, token: "t" } };
+  return {
+    port: server.port,
+    direct,
+    faults,
+    address: { id, url: http.nodes.get(id)?.url, token: "t" },
+  };
 }
 
 type Server = Awaited<ReturnType<typeof startServer>>;
@@ -152,6 +159,11 @@ describe("a primary", () => {
     await expect.poll(listed, PATIENTLY).toEqual(["up"]);
     await expect.poll(checked, PATIENTLY).toEqual(["up", "up", "up"]);
     expect((await write("2")).status).toBe(200);
+  });
+
+  it("is down while it is too slow for a write", async () => {
+    primary.faults.add({ target: "primary", kind: "delay", delayMs: 1_100 });
+    await expect.poll(listed, PATIENTLY).toEqual([down("more than a second"), "up", "up"]);
   });
 
   it("is down while it is full", async () => {
