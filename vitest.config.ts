@@ -37,6 +37,7 @@ const OMITTED = process.env["OMIT_EXHAUSTIVE"] ? EXHAUSTIVE_FILES : [];
 /** The tests of an example run in its own folder, against the installed package. */
 const EXCLUDED = ["**/node_modules/**", "**/.local/**", "examples/**", ...UNREQUESTED, ...OMITTED];
 const WITH_STORES = "**/*.redis.test.ts";
+const REHEARSALS = "local/testing/runbooks/test/**/*.redis.test.ts";
 const ALONE = [
   // Drizzle changes how the Postgres driver parses dates for the whole process.
   "**/drizzle.test.ts",
@@ -49,7 +50,7 @@ const ALONE = [
 ];
 /**
  * The slow tests of the package and the commands, which build, install or start what a user would. `npm test` leaves
- * out these and `AGAINST_PACKAGE`, unless it gets `--all`.
+ * out these, `REHEARSALS` and `AGAINST_PACKAGE`, unless it gets `--all`.
  */
 const END_TO_END = [
   "functions/console/test/*.redis.test.ts",
@@ -65,7 +66,6 @@ const END_TO_END = [
   "loadtest/scenarios/hot-key/measure.test.ts",
   "loadtest/torture/run-torture.test.ts",
   "local/cli/{start,costs/main,dev/bare-wrangler/wrangler-dev,exec/exec,smoke/smoke}.test.ts",
-  "local/testing/runbooks/test/**/*.test.ts",
   "local/testing/{pages/readme-examples,runner/rerun,runner/worker-config}.test.ts",
   "local/testing/released/{current-names,stored-data}.test.ts",
   "local/stack/{neon,redis}-http/cli.test.ts",
@@ -179,7 +179,7 @@ export default defineConfig({
           ...MOSTLY_WAITING,
           name: "stores",
           include: [WITH_STORES],
-          exclude: [...EXCLUDED, ...ALONE, ...END_TO_END],
+          exclude: [...EXCLUDED, ...ALONE, ...END_TO_END, REHEARSALS],
           isolate: false,
         },
       },
@@ -190,6 +190,20 @@ export default defineConfig({
           include: END_TO_END,
           exclude: EXCLUDED,
           isolate: false,
+        },
+      },
+      {
+        test: {
+          ...IN_NODE,
+          name: "runbooks",
+          include: [REHEARSALS],
+          exclude: EXCLUDED,
+          isolate: false,
+          // Each test runs a Worker and several databases.
+          maxConcurrency: 2,
+          // Most polls start a shell and curl, and some wait for a retry that is a minute away.
+          expect: { poll: { timeout: 90_000, interval: 400 } },
+          testTimeout: 600_000,
         },
       },
       {

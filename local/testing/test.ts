@@ -21,6 +21,7 @@ import {
 
 const WITHOUT_SLOW_TESTS = [
   "--project=!end-to-end",
+  "--project=!runbooks",
   "--project=!package",
   `--tags-filter=!${EXHAUSTIVE_TAG}`,
 ];
@@ -32,7 +33,7 @@ const { options, operands, passedOn } = readCommandLine({
   options: {
     all: {
       kind: "flag",
-      help: "also run the exhaustive tests, and the end-to-end tests of the package and the commands",
+      help: "also run the exhaustive tests, and the end-to-end tests of the package, the commands and the runbooks",
     },
     strict: { kind: "flag", help: "do not rerun failed files" },
     coverage: {
@@ -42,7 +43,7 @@ const { options, operands, passedOn } = readCommandLine({
     project: {
       kind: "text",
       value: "NAME",
-      help: "only the tests of this project: node, stores, alone, workerd, large-calls, package or end-to-end",
+      help: "only the tests of this project: node, stores, alone, workerd, large-calls, package, end-to-end or runbooks",
     },
     "test-name": {
       kind: "text",
