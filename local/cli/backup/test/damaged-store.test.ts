@@ -20,7 +20,7 @@ const SOURCE = `
   import { bloomSstable } from "./functions/bloom-sstable/index.ts";
   import { tooling } from "./functions/tooling/index.ts";
 
-  let isUnbound = false;
+  let [isUnbound, isOlder] = [false, false];
   const flip = (bytes, at) => bytes.with(at, ~bytes.at(at));
 
   export class SstableStore extends Base {
@@ -28,13 +28,20 @@ const SOURCE = `
       super(ctx, isUnbound ? { ...env, SSTABLES: undefined } : env);
     }
 
-    /** Damages the log, or the newest table, and restarts. */
+    /** To an older release, a restore expects an ordinary version. */
+    write(write) {
+      const isRestore = isOlder && write.condition.kind === "version";
+      return super.write(isRestore ? { ...write, condition: { kind: "version", version: "0" } } : write);
+    }
+
+    /** Damages the log or the newest table, or changes the deployment, and restarts. */
     async damage(part) {
       const { sql } = this.ctx.storage;
       const bucket = this.env.SSTABLES;
-      const { table_id } = sql.exec("SELECT table_id FROM manifest ORDER BY rowid DESC").toArray()[0];
+      const { table_id } = sql.exec("SELECT table_id FROM manifest ORDER BY rowid DESC").toArray()[0] ?? {};
       const at = part === "index" ? -10 : 30;
       if (part === "binding") isUnbound = !isUnbound;
+      else if (part === "version") isOlder = true;
       else if (bucket) {
         const name = "app/" + this.ctx.id + "/" + table_id;
         const bytes = new Uint8Array(await (await bucket.get(name)).arrayBuffer());
@@ -100,6 +107,7 @@ async function startStore(storage: "SQLite" | "R2") {
   };
 
   return {
+    db,
     backup,
     log,
     write,
@@ -161,6 +169,34 @@ it("keeps a newer write that is only hidden by a damaged table", async () => {
   expect(new Set(await store.read())).toEqual(new Set(["corrupt"]));
   await importAll(store.backup);
   expect(await store.read()).toEqual(CURRENT);
+});
+
+it("restores a store whose writes the damage has stalled, even after a deleted key", async () => {
+  const store = await startDamagedStore("SQLite", "block");
+  await store.db.delete("key-000");
+  await expect(async () => {
+    for (let tables = 0; tables < 30; tables += 1) {
+      await store.write([NEWER], "newer");
+      await store.flush();
+    }
+  }).rejects.toMatchObject({ code: "stalled" });
+  await importAll(store.backup);
+  await store.dropDamage();
+  expect(await store.read()).toEqual(CURRENT);
+});
+
+it("restores an absent key with a single write to an older store", async () => {
+  const store = await startStore("SQLite");
+  const path = { store: "carts", key: "note" };
+  const kv = store.backup.clientOf("acme");
+  // A batch does not take this type.
+  const headers = { "Kv-Content-Type": encodeURIComponent("text/grün") };
+  await kv.request("PUT /bloom-sstable/stores/{store}/keys/{key}", { path, headers, body: "a" });
+  await exportAll(store.backup);
+  await store.db.delete("note");
+  await store.damage("version");
+  await importAll(store.backup);
+  expect(await store.db.list({ values: false })).toMatchObject({ items: [{ key: "note" }] });
 });
 
 it("does not hide intact tables while their bucket is not bound", async () => {
