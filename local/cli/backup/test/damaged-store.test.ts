@@ -191,12 +191,12 @@ it("restores an absent key with a single write to an older store", async () => {
   const kv = store.backup.clientOf("acme");
   // A batch does not take this type.
   const headers = { "Kv-Content-Type": encodeURIComponent("text/grün") };
-  await kv.request("PUT /bloom-sstable/stores/{store}/keys/{key}", { path, headers, body: "a" });
+  await kv.request("PUT /bloom-sstable/stores/{store}/keys/{key}", { path, headers, body: "1" });
   await exportAll(store.backup);
   await store.db.delete("note");
   await store.damage("version");
   await importAll(store.backup);
-  expect(await store.db.list({ values: false })).toMatchObject({ items: [{ key: "note" }] });
+  expect(await store.db.list()).toMatchObject({ items: [{ key: "note" }] });
 });
 
 it("does not hide intact tables while their bucket is not bound", async () => {
