@@ -127,9 +127,10 @@ export class Compactor {
 
   /** Writes at most one table. Does nothing if no compaction is due, or if damage has halted compaction. */
   async step(): Promise<void> {
-    const { rows } = this.#deps;
+    const { rows, storage } = this.#deps;
+    const unmigrated = rows.metadata.whole === null ? undefined : await storage.unmigrated?.();
     if (!this.prepareWork()) return;
-    const running = rows.metadata.compaction ?? this.#startCompaction();
+    const running = rows.metadata.compaction ?? this.#startCompaction(unmigrated);
     if (running === null) return;
     try {
       await this.#advance(this.#fitToFreeSpace(running));
@@ -254,13 +255,13 @@ export class Compactor {
     return first;
   }
 
-  #startCompaction(): RunningCompaction | null {
+  #startCompaction(unmigrated: ReadonlySet<string> | undefined): RunningCompaction | null {
     const { rows, state, expiry } = this.#deps;
     const due = this.#findDueCompaction() ?? this.#advancePass();
     const { whole } = rows.metadata;
     const planned =
       due === null && whole !== null
-        ? nextFullCompactionStep(state.levels, whole, expiry.nowMs())
+        ? nextFullCompactionStep(state.levels, whole, expiry.nowMs(), unmigrated)
         : null;
     const next = due ?? planned?.compaction;
     if (next === undefined) {

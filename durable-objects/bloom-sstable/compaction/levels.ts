@@ -176,12 +176,13 @@ export interface FullCompaction {
 
 /**
  * Returns the next step of a full compaction and the resulting progress, or null when it is complete. Tables in the
- * deepest level are rewritten if they contain an expired value.
+ * deepest level are rewritten if they contain an expired value, or have yet to move to R2.
  */
 export function nextFullCompactionStep(
   levels: Levels,
   whole: FullCompaction,
   nowMs: number,
+  unmigrated?: ReadonlySet<string>,
 ): { readonly compaction: Compaction; readonly whole: FullCompaction } | null {
   const deepest = Math.max(
     1,
@@ -191,10 +192,9 @@ export function nextFullCompactionStep(
   for (; level <= deepest; level += 1, after = "") {
     const tables = levels[level] ?? [];
     const includesAllTables = level < deepest || whole.dropsDamage;
-    const next = tables.find(({ firstKey, expiry }) => {
-      return (
-        firstKey > after && (includesAllTables || (expiry !== undefined && expiry.firstMs <= nowMs))
-      );
+    const next = tables.find(({ id, firstKey, expiry }) => {
+      const hasExpired = expiry !== undefined && expiry.firstMs <= nowMs;
+      return firstKey > after && (includesAllTables || hasExpired || unmigrated?.has(id));
     });
     if (next === undefined) continue;
     if (level === 0) {

@@ -67,6 +67,7 @@ function isRangeError(error: unknown): boolean {
 
 /** Writes new tables to `next`. Older tables stay in `previous` until compactions have replaced them. */
 export function migratingTables(previous: TableStorage, next: TableStorage): TableStorage {
+  let unmigrated: ReadonlySet<string> | undefined;
   return {
     write: (table, bytes) => next.write(table, bytes),
     async read(...part) {
@@ -78,5 +79,9 @@ export function migratingTables(previous: TableStorage, next: TableStorage): Tab
       await next.remove(tables);
     },
     list: async () => [...(await previous.list()), ...(await next.list())],
+    async unmigrated() {
+      unmigrated ??= new Set(await previous.list());
+      return unmigrated;
+    },
   };
 }

@@ -19,4 +19,6 @@ export interface TableStorage {
   remove(tables: readonly string[]): Promise<void>;
   /** The ids of all stored tables. */
   list(): Promise<readonly string[]>;
+  /** The ids of the tables in a previous backend. It may still include tables that have been removed since. */
+  unmigrated?(): Promise<ReadonlySet<string>>;
 }
