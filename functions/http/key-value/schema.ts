@@ -70,7 +70,7 @@ const WRITE_PROBLEMS = {
   504: ["deadline"],
 } as const;
 
-const REPLAY_HEADERS = {
+export const REPLAY_HEADERS = {
   "Idempotency-Replayed":
     "`true` if this is the stored response to an earlier request with the same Idempotency-Key",
 };
