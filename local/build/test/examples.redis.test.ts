@@ -191,7 +191,7 @@ describe("the programs of the pages, with the installed package", () => {
     const board = { order: "desc", mode: "best", tie: "earliest" } as const;
     await createClient({ url, key }).leaderboard("static", board).submit("ada", 1);
     const manual = await readFile(join(ROOT, "docs", "service.md"), "utf8");
-    const [, file = "", shown = ""] = /Copy `(\S+)`.*?```html\n(.*?)```/s.exec(manual) ?? [];
+    const [, file = "", shown = ""] = /copy `(\S+\.js)`.*?```html\n(.*?)```/is.exec(manual) ?? [];
     const filled = replaceOrThrow(shown, /url: ".*", key: ".*"/, `url: "${url}", key: "${key}"`);
     const html = replaceOrThrow(filled, "arena", "static");
     const code = await readFile(join(installed.folder, file));
