@@ -12,7 +12,9 @@ import { pause } from "../../../shared/client/platform/abortable.ts";
 export const WAITS_MAX = 20;
 /** The total of those waits. The object stays awake for them, and holds its batch's memory. */
 export const WAITED_MS_MAX = 300_000;
-/** Even if they are skipped, or a header rounds down to 0, the waits in a row outlast a limit per second. */
+/** Replaces a delay that is invalid or 0. A header counts whole seconds, so it may have been rounded down. */
+export const FALLBACK_DELAY_MS = 1_000;
+/** Even if they are skipped, the waits in a row outlast a limit per second. */
 const WAIT_MS_MIN = 50;
 
 export class RateLimitWait {
@@ -26,7 +28,8 @@ export class RateLimitWait {
    *
    * @param onFirstWait called at most once in the life of this object
    */
-  async wait(delayMs: number, onFirstWait: () => void): Promise<boolean> {
+  async wait(requestedMs: number, onFirstWait: () => void): Promise<boolean> {
+    const delayMs = requestedMs || FALLBACK_DELAY_MS;
     if (this.#waits === WAITS_MAX || this.#waitedMs + delayMs > WAITED_MS_MAX) return false;
     this.#waits += 1;
     this.#waitedMs += delayMs;

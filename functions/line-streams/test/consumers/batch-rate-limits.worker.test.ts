@@ -1,7 +1,12 @@
 import { afterEach, beforeEach, it, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { RetryAfterError } from "../../consumers/index.ts";
-import { RateLimitWait, WAITED_MS_MAX, WAITS_MAX } from "../../consumers/rate-limit-wait.ts";
+import {
+  FALLBACK_DELAY_MS,
+  RateLimitWait,
+  WAITED_MS_MAX,
+  WAITS_MAX,
+} from "../../consumers/rate-limit-wait.ts";
 import { createBatchedTopic, numbered } from "./batch-fixture.ts";
 import { createConsumedTopic, until } from "./fixture.ts";
 
@@ -22,7 +27,7 @@ it("waits from the first call on, at no delivery's cost, and logs that once", as
   const { topic, calls, drained, deadPayloads } = createBatchedTopic({
     batchSize: 10,
     maxDeliveries: 1,
-    handleAll: () => calls.length % 3 !== 0 && limited("0"),
+    handleAll: () => calls.length % 3 !== 0 && limited(1),
     onError,
   });
   await topic.sendAll(numbered(30));
@@ -97,6 +102,20 @@ it("is not hurried by a send, but by retryNow, and bounds the total of its waits
   await until(() => onError.mock.calls.length === 2);
   expect(calls.flat().map(({ payload }) => payload)).toEqual(["first", "first", "second"]);
 });
+
+it.for(["0", "soon", Number.NaN])(
+  "does not run through its waits if the delay is %s",
+  async (delay, { expect }) => {
+    const startedAtMs: number[] = [];
+    const { topic, drained } = createBatchedTopic({
+      handleAll: () => startedAtMs.push(Date.now()) === 1 && limited(delay),
+    });
+    await topic.send(0);
+    await drained();
+    const [first = 0, second = 0] = startedAtMs;
+    expect(second - first).toBeGreaterThan(0.9 * FALLBACK_DELAY_MS);
+  },
+);
 
 it("leaves a pause in force that began during the wait", async ({ expect }) => {
   const { topic, group, calls, drained, deadPayloads } = createBatchedTopic({
