@@ -26,7 +26,10 @@ const APP = `
   ]);
   export const StreamMonitor = consumers({
     countdown: { next: ({ payload, tenant }, env) => payload > 0 && countDown(env, tenant, payload - 1) },
-    rows: { warehouse: { handleAll([{ payload }]) { throw new RetryAfterError("Too many", payload); } } },
+    rows: {
+      warehouse: { handleAll([{ payload }]) { throw new RetryAfterError("Too many", payload); } },
+      audit() {},
+    },
     jobs: {
       fast: {
         retryMs: 3_600_000,
@@ -171,6 +174,12 @@ describe("drain with fastForward", () => {
     const kv = newClient();
     await kv.topic("rows").sendAll(Array(3).fill({ payload: delay }));
     expect(await drain(kv, "rows", FAST)).toHaveLength(3);
+  });
+
+  it("does not let the wait of another group hold up a delayed message", async () => {
+    const kv = newClient();
+    await kv.topic("rows").sendAll([{ payload: "120" }, { payload: "120", delayMs: DAY_MS }]);
+    expect(await drain(kv, "rows", { ...FAST, group: "audit", timeoutMs: 20_000 })).toEqual([]);
   });
 
   it("handles escaped names, and a consume loop that asks for a day's delay", async () => {

@@ -34,20 +34,10 @@ export class FastForward {
 
   async endBackoffs(groups: readonly GroupStats[]): Promise<void> {
     for (const stats of groups.filter(({ pausedAt }) => !pausedAt)) {
-      const path = { topic: this.#topic, group: stats.group };
       const inFlight = await this.#listInFlight(stats);
-      // A message that keeps running may be in a batch that waits for a rate limit. A retry ends that wait too.
-      const running = inFlight.find(({ state }) => state === "running");
-      const keepsRunning = running?.id === this.#runningIds.get(stats.group);
-      this.#runningIds.set(stats.group, running?.id);
-      for (const message of inFlight) {
-        const { id, deliveries, nextAttemptAt, state } = message;
-        if (state === "retrying" || (keepsRunning && message === running))
-          await this.#invoke(`POST ${GROUP}/retry-now`, {
-            path,
-            body: { id, deliveries, nextAttemptAt },
-          });
-      }
+      await this.#endRateLimitWait(stats.group, inFlight);
+      for (const message of inFlight)
+        if (message.state === "retrying") await this.#retryNow(stats.group, message);
     }
   }
 
@@ -70,6 +60,7 @@ export class FastForward {
     const earlier = this.#stalled.get(group);
     this.#stalled.delete(group);
     const inFlight = await this.#listInFlight(stats);
+    await this.#endRateLimitWait(group, inFlight);
     // A handler that has finished since the stats were read may have sent another message.
     if (inFlight.length !== pending || inFlight.some(({ state }) => state === "running"))
       return true;
@@ -81,6 +72,24 @@ export class FastForward {
     const sinceMs = earlier?.state === state ? earlier.sinceMs : nowMs;
     this.#stalled.set(group, { state, sinceMs });
     return nowMs - sinceMs < START_TIMEOUT_MS;
+  }
+
+  /** A message that keeps running may be in a batch that waits for a rate limit. A retry ends that wait. */
+  async #endRateLimitWait(group: string, inFlight: readonly InFlightMessage[]): Promise<void> {
+    const running = inFlight.find(({ state }) => state === "running");
+    if (running && running.id === this.#runningIds.get(group)) await this.#retryNow(group, running);
+    this.#runningIds.set(group, running?.id);
+  }
+
+  async #retryNow(
+    group: string,
+    { id, deliveries, nextAttemptAt }: InFlightMessage,
+  ): Promise<void> {
+    const path = { topic: this.#topic, group };
+    await this.#invoke(`POST ${GROUP}/retry-now`, {
+      path,
+      body: { id, deliveries, nextAttemptAt },
+    });
   }
 
   async #listInFlight({ group, pending }: GroupStats): Promise<InFlightMessage[]> {
