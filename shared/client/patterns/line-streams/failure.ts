@@ -22,7 +22,8 @@ export class PermanentError extends BrandedError {
 /**
  * Throw this from a message handler to wait longer than the usual backoff, up to a day. Up to 10% of jitter is added.
  * The delivery counts towards `maxDeliveries`. Other messages continue, except in the same partition of an ordered group.
- * If `handleAll` throws it, the whole group first waits, for up to five minutes, and that costs no delivery.
+ * If `handleAll` throws it with a delay, the whole group first waits, for up to five minutes, and that costs no delivery.
+ * A 429 may lack the header, so supply a default there: without a delay, the batch is searched for bad messages.
  *
  * @example
  * throw new RetryAfterError("Rate limited", response.headers.get("Retry-After"));
