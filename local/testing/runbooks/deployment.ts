@@ -41,8 +41,10 @@ export const redisNodes = (databases: readonly Database[]) =>
     ...address,
   }));
 
+type Listed = Pick<Database, "address">;
+
 /** An entry of `REDIS_SHARDS`. */
-export const redisShard = (id: string, primary: Database, ...replicas: readonly Database[]) => ({
+export const redisShard = (id: string, primary: Listed, ...replicas: readonly Listed[]) => ({
   id,
   primary: primary.address,
   replicas: replicas.map(({ address }, index) => ({ id: `replica-${index + 1}`, ...address })),

@@ -7,4 +7,34 @@ export interface Omissions {
   readonly commands: Readonly<Record<string, string>>;
 }
 
-export const NOT_REHEARSED: Readonly<Record<string, Omissions>> = {};
+export const NOT_REHEARSED: Readonly<Record<string, Omissions>> = {
+  "databases.md": {
+    sections: {
+      "Nodes, shards, R2 and Postgres": "It only introduces the page.",
+      Nodes: "It describes the setup that the rehearsals of its subsections start from.",
+      "What R2 costs": "It has no steps.",
+      "Triggers on items": "It has no steps.",
+    },
+    commands: {
+      "npx wrangler r2 bucket create edge-kv-patterns-sstables":
+        "It needs an account at Cloudflare.",
+      "REPLICAOF NO ONE": "A promotion sends it, not the operator.",
+      "CONFIG REWRITE": "The page warns against it.",
+      "ALTER POLICY": "It is only the name of a statement.",
+      "COPY FROM": "It is only the name of a statement.",
+      "SET enable_seqscan = on": "It is a clause of the user's own function.",
+    },
+  },
+  "production.md": {
+    sections: {
+      "Going to production": "It needs accounts at Cloudflare, Upstash and Neon.",
+      "Change a setting": "It waits for a deploy to spread, whereas a local one is immediate.",
+    },
+    commands: {
+      "npx wrangler login": "It needs an account at Cloudflare.",
+      "npm run deploy": "It needs an account at Cloudflare.",
+      "npx edge-kv-patterns init --apply --with monitoring": "The tests of init run it.",
+      "npx edge-kv-patterns doctor": "The tests of doctor run it.",
+    },
+  },
+};
