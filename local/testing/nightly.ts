@@ -32,7 +32,7 @@ const LONG_RUNS = {
 const { options } = readCommandLine({
   usage: "npm run nightly",
   summary:
-    "Runs tests for hours: real frameworks, generated clients, migration tools, Hono 5, simulations, checkers, long runs and real faults.",
+    "Runs tests for hours: real frameworks, generated clients, slow runbooks, migration tools, Hono 5, simulations, checkers, long runs and real faults.",
   options: {
     seeds: { kind: "number", value: "N", default: 10_000, help: "seeds for each simulation" },
     minutes: {
@@ -98,6 +98,7 @@ const torture = (pattern: string): Step => ({
 process.exitCode = await runSteps([
   tests("frameworks", ["test/frameworks/"], { FRAMEWORKS: "all" }),
   tests("generated clients", ["test/generated-clients/"], { GENERATED_CLIENTS: "1" }),
+  tests("slow rehearsals", ["runbooks/test/slow/"], { SLOW_REHEARSALS: "1" }),
   {
     name: "migration tools",
     command: [

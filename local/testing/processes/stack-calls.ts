@@ -48,7 +48,10 @@ export async function callControl(
 }
 
 /** Runs a query, and returns its rows in Postgres's text format. */
-export async function callSql({ postgres }: StackFile, query: string): Promise<unknown> {
+export async function callSql(
+  { postgres }: Pick<StackFile, "postgres">,
+  query: string,
+): Promise<unknown> {
   const response = await fetch(postgres.sqlUrl, {
     method: "POST",
     headers: {

@@ -27,7 +27,7 @@ const appSource = (code: string) => `
   import { monitoring } from "edge-kv-patterns/monitoring";
   import { tooling } from "edge-kv-patterns/tooling";
   import { Hono } from "hono";
-  export { ${Object.values(CLASSES).filter((name) => name !== "StreamMonitor")} } from "edge-kv-patterns/durable-objects";
+  export * from "edge-kv-patterns/durable-objects";
 
   const app = new Hono()
     .route("/", monitoring())
@@ -37,7 +37,7 @@ const appSource = (code: string) => `
 
 const bundles = new Map<string, Promise<string>>();
 
-/** `code` can use `app`, `patterns` and `consumers`. Each variant is bundled once per process. */
+/** `code` can use `app`, `patterns` and `consumers`, and export its own classes. Each variant is bundled once per process. */
 export function bundleApp(code: string): Promise<string> {
   const bundle = bundles.get(code) ?? bundleSource(appSource(code), { dir: ROOT });
   bundles.set(code, bundle);

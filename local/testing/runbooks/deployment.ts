@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Miniflare } from "miniflare";
+import type { Miniflare, V4WorkerOptions } from "miniflare";
 import { createClient } from "../../../shared/client/index.ts";
 import { SERVICE_DEADLINE_MS_MAX } from "../../../shared/client/limits.ts";
 import { reservePort } from "../../stack/supervisor/reserved-ports.ts";
@@ -18,14 +18,18 @@ import { type Output, runInShell } from "./shell.ts";
 export type Settings = Readonly<Record<string, unknown>>;
 
 export interface Release {
-  /** See `bundleApp`. It must export `StreamMonitor`, as `NO_CONSUMERS` does. */
+  /** See `bundleApp`. */
   readonly code: string;
   /** Whether the bucket `SSTABLES` is bound. */
   readonly hasBucket: boolean;
+  /** A second Worker, `jobs`, with the same settings. It uses its own objects, or those of the first. */
+  readonly jobs?: { readonly code: string; readonly hasOwnObjects: boolean };
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: the tests assert the shape of what a command prints
 type Printed = any;
+
+const HOST = "127.0.0.1";
 
 /** The settings that make a database the main Redis. */
 export const mainRedis = ({ address }: Database): Settings => ({
@@ -56,9 +60,10 @@ export class Deployment {
   /** Has all scopes, and belongs to the tenant `main`. */
   readonly key = randomUUID();
   readonly url: string;
+  /** The address of the second Worker, in a release that has one. */
+  readonly jobsUrl: string;
   /** The lines that the Worker and its objects have logged, in all deploys. */
   readonly log: string[] = [];
-  readonly #port: number;
   readonly #stops: (() => Promise<void>)[] = [];
   #runtime: Miniflare | null = null;
   #release: Release = { code: NO_CONSUMERS, hasBucket: false };
@@ -75,13 +80,13 @@ export class Deployment {
     ],
   };
 
-  private constructor(port: number) {
-    this.#port = port;
-    this.url = `http://127.0.0.1:${port}`;
+  private constructor(ports: { readonly app: number; readonly jobs: number }) {
+    this.url = `http://${HOST}:${ports.app}`;
+    this.jobsUrl = `http://${HOST}:${ports.jobs}`;
   }
 
   static async create(): Promise<Deployment> {
-    return new Deployment(await reservePort());
+    return new Deployment({ app: await reservePort(), jobs: await reservePort() });
   }
 
   get settings(): Settings {
@@ -104,18 +109,27 @@ export class Deployment {
   async deploy(settings: Settings = {}, release: Partial<Release> = {}): Promise<void> {
     this.#settings = { ...this.#settings, ...settings };
     this.#release = { ...this.#release, ...release };
-    const worker = {
-      ...moduleWorker(await bundleApp(this.#release.code)),
+    const { code, hasBucket, jobs } = this.#release;
+    const shared = {
       bindings: toBindings(this.#settings),
-      durableObjects: Object.fromEntries(
-        Object.entries(CLASSES).map(([name, className]) => [name, { className, useSQLite: true }]),
-      ),
-      r2Buckets: this.#release.hasBucket ? ["SSTABLES"] : [],
+      r2Buckets: hasBucket ? ["SSTABLES"] : [],
     };
+    const workers: V4WorkerOptions[] = [
+      { ...moduleWorker(await bundleApp(code)), ...shared, durableObjects: objectsOf("app") },
+    ];
+    if (jobs !== undefined) {
+      workers.push({
+        ...moduleWorker(await bundleApp(jobs.code)),
+        ...shared,
+        name: "jobs",
+        durableObjects: objectsOf(jobs.hasOwnObjects ? "jobs" : "app"),
+        unsafeDirectSockets: [{ host: HOST, port: portOf(this.jobsUrl) }],
+      });
+    }
     await this.stopWorker();
-    this.#runtime = startMiniflare([worker], {
-      host: "127.0.0.1",
-      port: this.#port,
+    this.#runtime = startMiniflare(workers, {
+      host: HOST,
+      port: portOf(this.url),
       resourcePersistencePath: join(this.dir, "state"),
       handleStructuredLogs: ({ message }) => void this.log.push(message),
     });
@@ -127,8 +141,14 @@ export class Deployment {
     this.#runtime = null;
   }
 
+  /** The bucket `SSTABLES`, until the next deploy. */
+  bucket(): ReturnType<Miniflare["getR2Bucket"]> {
+    if (this.#runtime === null) throw new Error("The Worker is not running.");
+    return this.#runtime.getR2Bucket("SSTABLES");
+  }
+
   /** The library's methods, through the tooling mount. */
-  client(options: { tenant?: string; key?: string; deadlineMs?: number } = {}) {
+  client(options: { url?: string; tenant?: string; key?: string; deadlineMs?: number } = {}) {
     const defaults = { key: this.key, deadlineMs: SERVICE_DEADLINE_MS_MAX };
     return createClient({ url: `${this.url}/_kv`, ...defaults, ...options });
   }
@@ -136,7 +156,7 @@ export class Deployment {
   /** Runs a line in the operator's terminal, whatever its exit code. */
   attempt(line: string): Promise<Output> {
     const { dir: cwd, url, key } = this;
-    return runInShell(line, { cwd, url, key, hosts: { app: url } });
+    return runInShell(line, { cwd, url, key, hosts: { app: url, site: url, jobs: this.jobsUrl } });
   }
 
   /** Returns all that the line prints. Throws if it exits with an error, which `kv` does not for an HTTP error. */
@@ -167,6 +187,17 @@ export class Deployment {
     await Promise.all(this.#stops.map((stop) => stop()));
     rmSync(this.dir, { recursive: true, force: true });
   }
+}
+
+const portOf = (url: string) => Number(new URL(url).port);
+
+function objectsOf(scriptName: string) {
+  return Object.fromEntries(
+    Object.entries(CLASSES).map(([name, className]) => [
+      name,
+      { className, scriptName, useSQLite: true },
+    ]),
+  );
 }
 
 function toBindings(settings: Settings): Record<string, string> {

@@ -37,4 +37,18 @@ export const NOT_REHEARSED: Readonly<Record<string, Omissions>> = {
       "npx edge-kv-patterns doctor": "The tests of doctor run it.",
     },
   },
+  "recovery.md": {
+    sections: {
+      "Recover lost data": "It only links to the procedures.",
+      "Choose which backup to restore":
+        "It links to other procedures, and to restores that only Upstash and Neon can run.",
+      "When a provider fails over": "It describes a loss that has no remedy.",
+      "Three databases": "It describes guarantees, which the patterns' rollback tests check.",
+    },
+    commands: {
+      "npx wrangler tail --search outbox_stalled":
+        "It needs a Worker at Cloudflare. A slow rehearsal searches the local log instead.",
+      "kv GET /coordinator-ring/ring/events": "It is no step, and only shows what has happened.",
+    },
+  },
 };

@@ -14,7 +14,9 @@ export const it = test.extend<{ app: Deployment }>({
     const app = await Deployment.create();
     await use(app);
     if (task.result?.state === "fail")
-      console.error(`The Worker's log ends with:\n${app.log.slice(-15).join("\n")}`);
+      console.error(
+        `The Worker's log in "${task.name}" ends with:\n${app.log.slice(-15).join("\n")}`,
+      );
     await app.close();
   },
 });

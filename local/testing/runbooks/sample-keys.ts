@@ -1,4 +1,5 @@
 /** @module Keys for a rehearsal to lose and get back, in the ring, the quorum, the shards or a sorted store. */
+import { vi } from "vitest";
 import { KvError } from "../../../shared/client/index.ts";
 
 interface Keys {
@@ -9,8 +10,9 @@ interface Keys {
 /** Enough to reach every shard and node. */
 export const KEYS = Array.from({ length: 24 }, (_, index) => `key-${index}`);
 
+/** Retries each write, because setting up a ring or a quorum on a busy machine can outlast the longest deadline. */
 export async function writeKeys(target: Keys, value: string, keys = KEYS): Promise<void> {
-  await Promise.all(keys.map((key) => target.set(key, value)));
+  for (const key of keys) await vi.waitFor(() => target.set(key, value), { timeout: 60_000 });
 }
 
 /** Counts the keys by what reading them gives: their value, `missing` or an error code. */
