@@ -42,10 +42,11 @@ rehearse("recovery.md", "Damaged tables", (page) => {
   /** Returns the number of damaged places on each page. */
   async function verify(app: Deployment): Promise<number[]> {
     const pages = [await app.json(page.command(/verify$/, CARTS))];
-    while (pages.at(-1).cursor !== null) {
+    while (pages.at(-1).cursor) {
       const CURSOR = pages.at(-1).cursor;
       pages.push(await app.json(page.command("CURSOR", { ...CARTS, CURSOR })));
     }
+    if (pages.at(-1).cursor !== null) throw new Error(JSON.stringify(pages.at(-1)));
     return pages.map(({ corrupt }) => corrupt.length);
   }
   const isIntact = async (app: Deployment) => (await verify(app)).every((count) => count === 0);

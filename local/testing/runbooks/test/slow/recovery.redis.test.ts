@@ -39,7 +39,7 @@ describe.concurrent("recovery.md", () => {
 
     const searched = STUCK.command("wrangler tail").split("--search ")[1] ?? "";
     const found = () => app.log.filter((line) => line.includes(searched)).join();
-    await expect.poll(found).toContain("main/north/shop");
+    await expect.poll(found).toContain('The store "shop" (tenant "north")');
     await main.start();
     const outbox = async () => (await app.json(`${STATS} -H "Kv-Tenant: north"`)).outbox;
     await expect.poll(outbox).toEqual([]);
