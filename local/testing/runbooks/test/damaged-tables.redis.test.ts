@@ -39,7 +39,7 @@ const DAMAGES = [
 ];
 
 rehearse("recovery.md", "Damaged tables", (page) => {
-  /** Returns the number of damaged places on each page. */
+  /** Returns the number of damaged places on each page. Throws a response that is an error. */
   async function verify(app: Deployment): Promise<number[]> {
     const pages = [await app.json(page.command(/verify$/, CARTS))];
     while (pages.at(-1).cursor) {
@@ -83,15 +83,10 @@ rehearse("recovery.md", "Damaged tables", (page) => {
     for (const column of ["bytes", "keys"])
       await damageCell(app, { table: "wal", column, order: "last_sequence" });
 
-    expect(await isIntact(app)).toBe(false);
-    const restore = page.command("import", CARTS);
-    expect(await app.attempt(restore)).toMatchObject({
-      exitCode: 1,
-      text: expect.stringContaining(page.quote(/says that the store "(.+?)"/)),
-    });
+    await expect(verify(app)).rejects.toThrow(page.quote(/says that the store "(.+?)"/));
     await app.run(page.command("compact", CARTS));
     await expect.poll(() => isIntact(app)).toBe(true);
-    await app.run(restore);
+    await app.run(page.command("import", CARTS));
     expect(await readKeys(carts)).toEqual({ saved: ALL });
   });
 
