@@ -11,7 +11,8 @@ const REHEARSALS = repositoryPaths()
 const isProcedure = (page: string, { heading, text }: Section) =>
   page !== "production.md" || /^1\. |It worked if|\brotate\b/im.test(`${heading}\n${text}`);
 
-describe.for(Object.entries(NOT_REHEARSED))("%s", ([page, omitted]) => {
+describe.for(["recovery.md", "databases.md", "production.md"])("%s", (page) => {
+  const omitted = NOT_REHEARSED[page] ?? { sections: {}, commands: {} };
   const sections = readSections(page).filter((section) => isProcedure(page, section));
   const isRehearsed = ({ heading }: Section) =>
     REHEARSALS.some((match) => match[1] === page && match[2] === heading);
