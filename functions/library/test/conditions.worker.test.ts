@@ -2,6 +2,7 @@
 import { beforeEach, describe, it } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
+import { restoreVersion } from "../../../shared/protocols/records/restore-version.ts";
 import type { BatchKey, BatchOperation, KvError, Values } from "../index.ts";
 import { BOARD, intercepted, newName, POLICY, TRANSPORTS } from "./transports.ts";
 
@@ -72,6 +73,14 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       expect(await values.get(key)).toBe(2);
       await values.delete(key, exists);
       expect(await outcome(values.delete(key, exists))).toBe(FAILED);
+    });
+
+    it("does not create a key for a visitor who sends the version of a restore", async ({
+      expect,
+    }) => {
+      const version = restoreVersion(0);
+      for (const guard of [{ ifVersion: version }, { ifUnchanged: { version } }])
+        expect(await outcome(values.set(newName(), 1, guard))).toBe(FAILED);
     });
 
     it("keeps its value if an update returns NaN", async ({ expect }) => {

@@ -5,6 +5,7 @@
  */
 import { asRecord } from "../../../kernel/as-record.ts";
 import { warnOnce } from "../../../kernel/warnings.ts";
+import { parseRestoreVersion } from "../../../protocols/records/restore-version.ts";
 import { badOption } from "../../methods/unknown-options.ts";
 
 /** Valid in a request, but no store issues it. */
@@ -39,7 +40,9 @@ export function ifMatchHeader(options: {
   readonly ifVersion?: string | undefined;
 }): string | undefined {
   const { ifVersion } = options;
-  return ifVersion === undefined || ifVersion === "*" ? ifVersion : `"${ifVersion}"`;
+  if (ifVersion === undefined || ifVersion === "*") return ifVersion;
+  // The version of a restore would let a visitor's form create a key that must exist.
+  return `"${parseRestoreVersion(ifVersion) === null ? ifVersion : UNMATCHABLE_VERSION}"`;
 }
 
 function hasCondition({ ifVersion, ifAbsent }: Readonly<Record<string, unknown>>): boolean {
