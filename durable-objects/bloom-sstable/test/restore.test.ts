@@ -70,6 +70,15 @@ it("is the only conditional write that replaces a damaged key", async () => {
   expect(await restore(store, "a")).toMatchObject({ kind: "written" });
 });
 
+it.for([
+  ["a delete", null, restoreVersion(BACKUP_AT_MS)],
+  ["a write with a malformed version", "new", `${restoreVersion(BACKUP_AT_MS)}x`],
+] as const)("does not take %s for a restore", async ([, text, version]) => {
+  const { store } = createStore();
+  const written = await store.write({ key: "a", text, condition: { kind: "version", version } });
+  expect(written).toMatchObject({ kind: "refused" });
+});
+
 it.for([false, true])(
   "replaces a write that was lost from the log (flushed: %s)",
   async (isFlushed) => {
@@ -120,24 +129,17 @@ it("prefers a readable value that is newer than the backup, and keeps its expiry
   expect(await store.get("a")).toBeNull();
 });
 
-it.for([
-  ["before", -1_000, "backup"],
-  ["after", 1_000, "cached"],
-] as const)(
-  "saves a key from %s the backup that only the cache still has",
-  async ([, ms, expected]) => {
-    const { store, time } = createStore();
-    await addTable(store, "a", "outdated");
-    time.nowMs = BACKUP_AT_MS + ms;
-    await addTable(store, "a", "cached");
-    await store.get("a");
-    await damageBlock(store);
-    expect(await store.get("a")).toBe("cached");
-    await restore(store, "a");
-    await dropDamage(store);
-    expect(await store.get("a")).toBe(expected);
-  },
-);
+it("saves a current value that only the cache still has, even if the export ended after it was written", async () => {
+  const { store } = createStore();
+  await addTable(store, "a", "outdated");
+  await addTable(store, "a", "cached");
+  await store.get("a");
+  await damageBlock(store);
+  expect(await store.get("a")).toBe("cached");
+  await restore(store, "a");
+  await dropDamage(store);
+  expect(await store.get("a")).toBe("cached");
+});
 
 it("works while damage has stalled all other writes", async () => {
   const { store } = createStore();

@@ -21,8 +21,9 @@ export interface Restore {
 
 /** Returns null for any other write. */
 export function asRestore(write: StoreWrite): Restore | null {
-  const { condition } = write;
-  const backupAtMs = condition.kind === "version" ? parseRestoreVersion(condition.version) : null;
+  const { condition, content } = write;
+  if (condition.kind !== "version" || content === null) return null;
+  const backupAtMs = parseRestoreVersion(condition.version);
   if (backupAtMs === null) return null;
   return { write: { ...write, condition: { ...condition, kind: "absent" } }, backupAtMs };
 }
@@ -34,8 +35,9 @@ interface RestoreDeps {
 }
 
 /**
- * Returns what to commit. A damaged key counts as absent. If the store can still read a value that is newer than the
- * backup, that value is written instead: an unreadable table makes every key in its range damaged, even those it never had.
+ * Returns what to commit. A damaged key counts as absent. If the store can still read its current value, or one that is
+ * newer than the backup, that value is written instead: an unreadable table makes every key in its range damaged, even
+ * those it never had.
  *
  * @throws Corrupt if the table may be intact, and only this deployment cannot read it
  */
@@ -45,23 +47,24 @@ export async function prepareRestore(
 ): Promise<{ readonly write: StoreWrite; readonly lookup: KeyLookup }> {
   const { state, nowMs } = deps;
   const { generation } = state;
-  const { entry, isDamaged } = await state.pins.during(() => findReadable(write.key, deps));
+  const found = await state.pins.during(() => findReadable(write.key, deps));
+  const { entry, isDamaged, isCurrent } = found;
   if (!isDamaged) return { write, lookup: { entry, generation } };
   const lookup = { entry: null, generation, isDamaged };
-  if (!entry?.content || !isLive(entry, nowMs) || !isWrittenAfter(entry, backupAtMs))
-    return { write, lookup };
+  if (!entry?.content || !isLive(entry, nowMs)) return { write, lookup };
+  if (!isCurrent && !isWrittenAfter(entry, backupAtMs)) return { write, lookup };
   const { type, value, untilMs } = entry.content;
   const ttlMs = untilMs === undefined ? undefined : untilMs - nowMs;
   // Copied, because a view would keep its whole block in memory.
   return { write: { ...write, content: { type, value: value.slice(), ttlMs } }, lookup };
 }
 
-/** Finds the newest entry that can be read, and whether it is damaged on disk or damage may hide a newer one. */
+/** Finds the newest entry that can be read. It is not current if damage may hide a newer one. */
 async function findReadable(key: string, { state, settings }: RestoreDeps) {
-  let isDamaged = false;
+  let [isCurrent, isOnlyCached] = [true, false];
   const skipLost = (entry: StoreEntry | null) => {
     if (!(entry?.content instanceof Lost)) return entry;
-    isDamaged = true;
+    isCurrent = false;
     return entry.content.before;
   };
   let entry = skipLost(state.inMemory(key) ?? null);
@@ -74,8 +77,9 @@ async function findReadable(key: string, { state, settings }: RestoreDeps) {
     } catch (error) {
       if (!(error instanceof Corrupt) || error.fault === "later_version") throw error;
       if (error.fault === "missing" && !settings.hasTablesInR2) throw error;
-      isDamaged = true;
+      if (entry === null) isCurrent = false;
+      else isOnlyCached = true;
     }
   }
-  return { entry, isDamaged };
+  return { entry, isCurrent, isDamaged: isOnlyCached || !isCurrent };
 }
