@@ -48,6 +48,8 @@ rehearse("databases.md", "Names in Postgres", (page) => {
     const sql = await startItems(app);
     const { items } = app.client();
     const digits = Number(page.quote(/(\d+) digits/));
+    // The first call creates the tables, which can outlast its deadline on a busy machine.
+    await retrying(items).get("stock");
     const stale = await items.set("stock", "first");
     await writeKeys(retrying(items), "old");
     await sql("DROP SEQUENCE edge_kv_items_version; CREATE SEQUENCE edge_kv_items_version");
@@ -63,7 +65,7 @@ rehearse("databases.md", "Names in Postgres", (page) => {
   it("recreates a dropped sequence with the next write", async ({ app, expect }) => {
     const sql = await startItems(app);
     const { items } = app.client();
-    await items.set("stock", "first");
+    await retrying(items).set("stock", "first");
     // An isolate that has just created the tables would wait ten seconds before it changes them again.
     await app.deploy();
     await sql("DROP SEQUENCE edge_kv_items_version");
