@@ -6,12 +6,13 @@
  * A destination that asks for one delay after another is down rather than busy. The group then stops waiting, and its
  * deliveries count, until a call ends in any other way.
  */
+import { RETRY_AFTER_JITTER } from "../../../shared/client/patterns/line-streams/retry-delay.ts";
 import { pause } from "../../../shared/client/platform/abortable.ts";
 
 /** Waits in a row. Other clients may share the limit, and take many of its windows. */
 export const WAITS_MAX = 20;
-/** The total of those waits. The object stays awake for them, and holds its batch's memory. */
-export const WAITED_MS_MAX = 300_000;
+/** The total of those waits: five minutes, plus jitter. The object stays awake for them, and holds its batch's memory. */
+export const WAITED_MS_MAX: number = 300_000 * (1 + RETRY_AFTER_JITTER);
 /** Replaces a delay that is invalid or 0. A header counts whole seconds, so it may have been rounded down. */
 export const FALLBACK_DELAY_MS = 1_000;
 /** Even if they are skipped, the waits in a row outlast a limit per second. */

@@ -26,7 +26,7 @@ export class PermanentError extends BrandedError {
  * A 429 may lack the header, so supply a default there: without a delay, the batch is searched for bad messages.
  *
  * @example
- * throw new RetryAfterError("Rate limited", response.headers.get("Retry-After"));
+ * throw new RetryAfterError("Rate limited", response.headers.get("Retry-After") ?? 1_000);
  */
 export class RetryAfterError extends BrandedError {
   protected static override readonly brand: string = "RetryAfterError@1";
