@@ -84,7 +84,12 @@ it("tries the messages that have never failed first", async () => {
   const deliveriesOf = (item: number) => (isBad(item) ? 2 : 1);
   for (const draw of [0, 0.5, 0.999]) {
     const { calls } = await search(rejecting(isBad), { deliveriesOf, random: () => draw });
-    expect(calls.slice(1, 3).flat().toSorted((a, b) => a - b)).toEqual(BATCH.slice(90));
+    expect(
+      calls
+        .slice(1, 3)
+        .flat()
+        .toSorted((a, b) => a - b),
+    ).toEqual(BATCH.slice(90));
   }
 });
 

@@ -25,7 +25,7 @@ export interface ConsumedDeadLetter<Payload = unknown>
   extends ConsumedMessage<Payload>,
     Pick<DeadLetter, "lastError" | "permanent"> {}
 
-export interface HandlerFunctions<Env> {
+interface HandlerFunctions<Env> {
   /** @param signal aborted after `timeoutMs`, and when the message is lost and will be redelivered */
   handle(message: ConsumedMessage, env: Env, signal: AbortSignal): unknown;
   /**
@@ -60,7 +60,7 @@ export interface HandlerFunctions<Env> {
 /** A consumer group's handler and settings in `consumers()`. */
 export interface HandlerOptions<Env> extends Partial<ConsumerSettings>, HandlerFunctions<Env> {}
 
-export type GroupHandler<Env> = HandlerOptions<Env> | HandlerOptions<Env>["handle"];
+type GroupHandler<Env> = HandlerOptions<Env> | HandlerOptions<Env>["handle"];
 
 /**
  * The {@link HandlerOptions} of a topic in `Register`. These are properties, because a method would accept a handler that
