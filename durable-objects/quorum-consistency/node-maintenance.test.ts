@@ -6,7 +6,7 @@ import { Cluster, FIRST_EPOCH } from "../../shared/protocols/quorum-consistency/
 import { write } from "../../shared/protocols/quorum-consistency/write.ts";
 import { Simulation } from "../../shared/testing/simulation/simulation.ts";
 import { MaintenanceRows } from "./maintenance-rows.ts";
-import { NodeMaintenance } from "./node-maintenance.ts";
+import { NodeMaintenance, RECHECK_MS } from "./node-maintenance.ts";
 
 const START_MS = 1_000_000;
 const HOUR_MS = 3_600_000;
@@ -19,6 +19,16 @@ function keeperOn(sql: ReturnType<typeof memorySql>) {
     throw new Error("this test runs no round");
   };
   return { rows, keeper: new NodeMaintenance({ rows, quorum, newId: () => "id" }) };
+}
+
+function keeperQuorum(cluster: Cluster, process: ReturnType<Cluster["process"]>) {
+  const { voters, ...rest } = cluster.quorum(process, 20_000);
+  const unused = () => Promise.reject(new Error("this test deletes nothing"));
+  const kept = voters.map((node) => {
+    const probe = async () => ({ ...(await node.standing()), born: FIRST_EPOCH });
+    return { ...node, probe, resign: unused, discard: unused };
+  });
+  return { ...rest, voters: kept };
 }
 
 describe("the pause after a round", () => {
@@ -59,6 +69,29 @@ describe("an event reported to the keeper", () => {
   });
 });
 
+describe("health checks during a loss", () => {
+  it("share their probes and their round, however many there are", async ({ expect }) => {
+    const world = new Simulation(1, setImmediate);
+    const cluster = new Cluster(world);
+    const process = cluster.process("keeper");
+    const rows = new MaintenanceRows(memorySql());
+    rows.update({ isFounded: true, lostNodes: 2 });
+    const quorum = () => keeperQuorum(cluster, process);
+    const keeper = new NodeMaintenance({ rows, quorum, newId: () => "id" });
+    const checkOften = async () => {
+      const before = cluster.requests;
+      const checks = await world.run(Promise.all([keeper.checkLoss(), keeper.checkLoss()]));
+      checks.push(await world.run(keeper.checkLoss()));
+      expect(checks.map(({ lostNodes }) => lostNodes)).toEqual([0, 0, 0]);
+      const rounds = checks.filter(({ isRoundDue }) => isRoundDue).length;
+      return { requests: cluster.requests - before, rounds };
+    };
+    expect(await checkOften()).toEqual({ requests: 3, rounds: 1 });
+    await world.run(world.sleep(RECHECK_MS));
+    expect(await checkOften()).toEqual({ requests: 3, rounds: 1 });
+  });
+});
+
 describe("tombstone collection", () => {
   it("is scheduled by the first deletion, and not postponed by further ones", ({ expect }) => {
     const { keeper, rows } = keeperOn(memorySql());
@@ -84,15 +117,7 @@ describe("on the Free plan", () => {
     const world = new Simulation(1, setImmediate);
     const cluster = new Cluster(world);
     const process = cluster.process("keeper");
-    const quorum = () => {
-      const { voters, ...rest } = cluster.quorum(process, 20_000);
-      const unused = () => Promise.reject(new Error("this test deletes nothing"));
-      const kept = voters.map((node) => {
-        const probe = async () => ({ ...(await node.standing()), born: FIRST_EPOCH });
-        return { ...node, probe, resign: unused, discard: unused };
-      });
-      return { ...rest, voters: kept };
-    };
+    const quorum = () => keeperQuorum(cluster, process);
     cluster.network.stop("c");
     const options = {
       content: { valueBase64: "", contentType: "" },

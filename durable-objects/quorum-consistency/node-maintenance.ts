@@ -94,6 +94,8 @@ export class NodeMaintenance {
   #interruptedHint: { readonly node: string; readonly name: string } | null = null;
   /** The next stripe to clear. Not stored, because the node may be another database after a restart. */
   #clearProgress: { readonly node: string; stripe: number } | null = null;
+  /** The probes that health checks share. */
+  #lossCheck: { readonly atMs: number; readonly probes: Promise<VoterProbes> } | null = null;
 
   constructor(deps: KeeperDeps) {
     this.#deps = deps;
@@ -171,8 +173,8 @@ export class NodeMaintenance {
   }
 
   /**
-   * Returns the delay until the round that an event needs. If the scheduled round covers it, that is the longest pause, which
-   * only matters if Cloudflare has given up on the alarm.
+   * Returns the delay until the round that an event needs. If the scheduled round covers it, that is the longest pause,
+   * which only matters if Cloudflare has given up on the alarm.
    */
   delayAfterMs(event: NodeEvent): number {
     const { blockedSinceMs, lostNodes, awaited } = this.#deps.rows.metadata;
@@ -184,15 +186,20 @@ export class NodeMaintenance {
 
   /**
    * Returns the number of nodes that have lost their data, if an operator must intervene. The nodes are probed only if
-   * the last round found them lost or unavailable, so this costs nothing while they are healthy.
+   * the last round found them lost or unavailable, so this costs nothing while they are healthy. Anyone can
+   * request a health check, so all of them together cause at most one probe and one round per `RECHECK_MS`.
    */
   async checkLoss(): Promise<{ readonly lostNodes: number; readonly isRoundDue: boolean }> {
     const known = this.#deps.rows.metadata;
     const unchanged = { lostNodes: known.lostNodes, isRoundDue: false };
     if (!known.isFounded || (known.lostNodes === 0 && known.awaited.length === 0)) return unchanged;
-    const { voters } = this.#deps.quorum();
+    const { voters, attempts } = this.#deps.quorum();
     if (voters.length < VOTERS) return unchanged;
-    const { lostNodes, awaited } = await probeVoters(voters);
+    const atMs = attempts.clock();
+    if (this.#lossCheck !== null && atMs - this.#lossCheck.atMs < RECHECK_MS)
+      return { lostNodes: (await this.#lossCheck.probes).lostNodes, isRoundDue: false };
+    this.#lossCheck = { atMs, probes: probeVoters(voters) };
+    const { lostNodes, awaited } = await this.#lossCheck.probes;
     const isRoundDue = lostNodes !== known.lostNodes || awaited.join() !== known.awaited.join();
     return { lostNodes, isRoundDue };
   }
