@@ -1,9 +1,10 @@
 import { describe, it } from "vitest";
 import { subrequestLimitError } from "../../shared/kernel/errors.ts";
+import { withPromises } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { modelPort } from "../../shared/protocols/coordinator-ring/test/model-port.ts";
 import { NodeModel } from "../../shared/protocols/coordinator-ring/test/node-model.ts";
 import { newRow } from "./bootstrap.ts";
-import { runRound } from "./maintenance-round.ts";
+import { inspectNode, runRound } from "./maintenance-round.ts";
 import { nextStep } from "./partition-plan.ts";
 import type { Ledger, PartitionRow, RoundDeps } from "./round-context.ts";
 import { memoryLedger } from "./test/memory-rows.ts";
@@ -125,11 +126,13 @@ describe("a node that rejoins a partition", () => {
     expect([ring.rows[0]?.current.holders, ring.left()]).toEqual([["a", "b", "d"], 600]);
   });
 
-  it("does not block the round when it fails", async ({ expect }) => {
+  it("stays out while it is down, without blocking an election", async ({ expect }) => {
     const ring = new RingLeftByD();
     ring.isDAlive = false;
+    ring.rows[2] = { ...(ring.rows[2] as PartitionRow), isFenced: true };
     await ring.round();
-    expect(ring.rows.map(({ current }) => current.epoch)).toEqual([2, 2, 2, 2]);
+    expect(ring.rows.map(({ current }) => current.epoch)).toEqual([1, 1, 2, 1]);
+    expect(ring.rows.map(({ current }) => current.members)).toEqual(Array(PARTITIONS).fill(NODES));
   });
 
   it("does not delay the repair of an unavailable partition", async ({ expect }) => {
@@ -139,6 +142,23 @@ describe("a node that rejoins a partition", () => {
     await ring.round();
     expect(ring.rows.map(({ current }) => current.epoch)).toEqual([1, 1, 2, 1]);
     expect(ring.left()).toBe(before);
+  });
+});
+
+describe("an inspection of a node", () => {
+  it("ignores a reply that predates the node's reinstatement", async ({ expect }) => {
+    const current = withPromises({ epoch: 1, leader: "a", holders: NODES, members: NODES }, NODES);
+    const ledger = memoryLedger([{ ...newRow(0, current), emptied: ["c"] }]);
+    const model = new NodeModel(clock);
+    model.partitions.set(0, { promised: 1, text: "", counter: 0, complete: 1 });
+    const reinstated = newRow(0, withPromises(current, ["c"], 2));
+    const nodes = modelPort(async (_, happen) => {
+      const reply = happen(model);
+      ledger.save(reinstated);
+      return reply;
+    });
+    await inspectNode({ ledger, nodes }, "c");
+    expect(ledger.row(0)).toEqual(reinstated);
   });
 });
 

@@ -130,7 +130,11 @@ function nextChange(state: PartitionState, target: Target, health: Health): Step
   const isSynced = others.every((node) => synced.includes(node)) && synced.includes(leader);
   if (!isSynced) return { kind: "copy", others };
   if (!isStable(current) && sameNodes(members, target.members)) return { kind: "waiting" };
-  return stepToTarget(current, target, isUsable);
+  // A node that is down cannot be emptied, and its old records would bring back keys that were deleted since.
+  const canJoin = (node: string) => nodesOf(current).includes(node) || health.isAlive(node);
+  return target.members.every(canJoin)
+    ? stepToTarget(current, target, isUsable)
+    : { kind: "settled" };
 }
 
 /**

@@ -221,6 +221,11 @@ export class InMemoryRing {
   /** Simulates an operator who views the state of the nodes, or has changed something. */
   async probe(): Promise<void> {
     await this.#coordinator.examine();
+    this.schedule();
+  }
+
+  /** Sets the alarm without probing a node, as the object does after a join. */
+  schedule(): void {
     this.#wakeIn(this.#coordinator.nextRoundMs());
   }
 
