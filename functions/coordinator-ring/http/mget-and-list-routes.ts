@@ -16,7 +16,7 @@ import {
   readRecords,
 } from "../../../shared/protocols/coordinator-ring/read-many.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
-import { keyCursor, parseKeyCursor } from "../../http/key-value/key-cursor.ts";
+import { keyCursor, parsePageStart } from "../../http/key-value/key-cursor.ts";
 import {
   describeKeyFailure,
   fitIntoResponse,
@@ -56,12 +56,12 @@ export const manyKeyRoutes = [
     return { ...json({ items: fitIntoResponse(items) }, 200), failedKey };
   }),
   endpoint("GET /keys", LIST, async (call) => {
-    const { prefix, limit, cursor, values } = call.query;
+    const { prefix, limit, values } = call.query;
     const { tenant } = call.principal;
     const list = `coordinator-ring/${tenant}`;
-    const after = cursor === "" ? null : parseKeyCursor(list, cursor);
-    if (cursor !== "" && !after?.startsWith(prefix)) return rejectKey("bad_cursor");
-    const query = { after, limit, valueBytes: values === "true" ? REPLY_BYTES_MAX : 0 };
+    const start = parsePageStart(list, call.query);
+    if (start === null) return rejectKey("bad_cursor");
+    const query = { ...start, limit, valueBytes: values === "true" ? REPLY_BYTES_MAX : 0 };
     const { items, next } = await listLiveKeys(call.deps.attempts.deadline, query, (names) =>
       scanKeys(call, { tenant, prefix, ...names }),
     );

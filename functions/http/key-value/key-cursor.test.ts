@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { keyCursor, parseKeyCursor } from "./key-cursor.ts";
+import { keyCursor, parseKeyCursor, parsePageStart } from "./key-cursor.ts";
 
 describe("the cursor of a list of keys", () => {
   it("is valid for its own list only, and exactly as it was given", ({ expect }) => {
@@ -11,5 +11,13 @@ describe("the cursor of a list of keys", () => {
       }
       expect(parseKeyCursor("bob", cursor)).toBeNull();
     }
+  });
+
+  it("starts a page only within its list and prefix", ({ expect }) => {
+    const cursor = keyCursor("ann", "ab");
+    expect(parsePageStart("ann", { cursor: "", prefix: "a" })).toEqual({ after: null });
+    expect(parsePageStart("ann", { cursor, prefix: "a" })).toEqual({ after: "ab" });
+    expect(parsePageStart("ann", { cursor, prefix: "b" })).toBeNull();
+    expect(parsePageStart("bob", { cursor, prefix: "" })).toBeNull();
   });
 });

@@ -24,3 +24,16 @@ export function parseKeyCursor(list: string, cursor: string, order?: Order): str
   const key = cursor.slice(1 + HASH_CHARACTERS);
   return keyCursor(list, key, order) === cursor ? key : null;
 }
+
+/**
+ * Returns the key after which a page starts, which is null for the first page. The whole result is null if the cursor
+ * belongs to another list, or its key lacks the prefix.
+ */
+export function parsePageStart(
+  list: string,
+  { cursor, prefix }: { readonly cursor: string; readonly prefix: string },
+): { readonly after: string | null } | null {
+  if (cursor === "") return { after: null };
+  const after = parseKeyCursor(list, cursor);
+  return after?.startsWith(prefix) ? { after } : null;
+}

@@ -11,7 +11,7 @@ import {
 } from "../../../shared/protocols/quorum-consistency/read-many.ts";
 import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
-import { keyCursor, parseKeyCursor } from "../../http/key-value/key-cursor.ts";
+import { keyCursor, parsePageStart } from "../../http/key-value/key-cursor.ts";
 import {
   describeKeyFailure,
   fitIntoResponse,
@@ -65,12 +65,12 @@ export const manyKeysRoutes = [
     return { ...json({ items: fitIntoResponse(items) }, 200), failedKey };
   }),
   endpoint("GET /keys", LIST, async (call) => {
-    const { prefix, limit, cursor, values } = call.query;
+    const { prefix, limit, values } = call.query;
     const { tenant } = call.principal;
     const list = `quorum-consistency/${tenant}`;
-    const after = cursor === "" ? null : parseKeyCursor(list, cursor);
-    if (cursor !== "" && !after?.startsWith(prefix)) return rejectKey("bad_cursor");
-    const query = { after, limit, valueBytes: values === "true" ? JSON_BODY_BYTES_MAX : 0 };
+    const start = parsePageStart(list, call.query);
+    if (start === null) return rejectKey("bad_cursor");
+    const query = { ...start, limit, valueBytes: values === "true" ? JSON_BODY_BYTES_MAX : 0 };
     const page = await listLiveKeys(call.deps.attempts.deadline, query, (names) =>
       withReplyMemory(call, PAGE_REPLY_SIZE, () =>
         listKeys(createQuorum(call), { tenant, prefix, ...names }),
