@@ -3,6 +3,7 @@
  * Schedules the coordinator's next round. The coordinator sleeps while idle, because Workers report events to it. A
  * healthy ring therefore costs no Redis command, alarm or written row unless keys are deleted or expire.
  */
+import { proportionalDelayMs } from "../../shared/kernel/backoff.ts";
 import { leaderEligibleAtMs, type NodeLiveness } from "./failure-detector.ts";
 
 export interface PendingWork {
@@ -16,27 +17,21 @@ export interface PendingWork {
 }
 
 /** Blocked work is retried after a tenth of the time for which it has been blocked, within these bounds. */
-const BACKOFF_RATIO = 0.1;
-const BACKOFF_MS_MIN = 1_000;
-const BACKOFF_MS_MAX = 10 * 60_000;
+const BACKOFF = { divisor: 10, minMs: 1_000, maxMs: 10 * 60_000 };
 
 /** Returns the milliseconds until the next round, or null if none is needed. */
 export function nextWakeupMs(pending: PendingWork, nowMs: number): number | null {
   const { nodes, sweepsAtMs, stuckSinceMs, isUsed } = pending;
   const sinceMs = nodes.flatMap((node) => (node.state === "down" ? [node.sinceMs] : []));
   if (stuckSinceMs !== null) sinceMs.push(stuckSinceMs);
-  const backoffs = sinceMs.map((ms) => backoffMs(ms, nowMs));
+  const backoffs = sinceMs.map((ms) => proportionalDelayMs(nowMs - ms, BACKOFF));
   const delays = [
-    ...backoffs.filter((ms) => isUsed || ms < BACKOFF_MS_MAX),
+    ...backoffs.filter((ms) => isUsed || ms < BACKOFF.maxMs),
     ...nodes.flatMap((node) => leaderEligibleInMs(node, nowMs)),
     // A round sweeps tombstones only after all other work is done.
     ...(stuckSinceMs === null ? sweepsAtMs.map((atMs) => atMs - nowMs) : []),
   ];
   return delays.length === 0 ? null : Math.max(0, Math.min(...delays));
-}
-
-function backoffMs(sinceMs: number, nowMs: number): number {
-  return Math.min(BACKOFF_MS_MAX, Math.max(BACKOFF_MS_MIN, BACKOFF_RATIO * (nowMs - sinceMs)));
 }
 
 /**

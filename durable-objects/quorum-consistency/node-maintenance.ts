@@ -17,6 +17,7 @@
  *
  * Long because the steps of a round share their state, and their order is part of the protocol.
  */
+import { proportionalDelayMs } from "../../shared/kernel/backoff.ts";
 import { maxBallot, newBallot } from "../../shared/protocols/quorum-consistency/ballot.ts";
 import {
   COLLECTION_DELAY_MS,
@@ -214,7 +215,8 @@ export class NodeMaintenance {
     const blockedSinceMs = isBlocked ? (sinceMs ?? nowMs) : null;
     if (blockedSinceMs !== sinceMs) rows.update({ blockedSinceMs });
     if (blockedSinceMs === null || inMs === null) return inMs;
-    return Math.min(BACKOFF_MS_MAX, Math.max(inMs, (nowMs - blockedSinceMs) / 4));
+    const backoff = { divisor: 4, minMs: inMs, maxMs: BACKOFF_MS_MAX };
+    return proportionalDelayMs(nowMs - blockedSinceMs, backoff);
   }
 
   /** Admits all nodes as voters for the first time. Stores the candidates before any node votes. */

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { exponentialDelayMs } from "./backoff.ts";
+import { exponentialDelayMs, proportionalDelayMs } from "./backoff.ts";
 
 describe("exponentialDelayMs", () => {
   it("doubles with each step, up to the cap", ({ expect }) => {
@@ -11,5 +11,14 @@ describe("exponentialDelayMs", () => {
 
   it("stays 0 if the first delay is 0", ({ expect }) => {
     expect(exponentialDelayMs(5_000, { firstMs: 0, maxMs: 1_000 })).toBe(0);
+  });
+});
+
+describe("proportionalDelayMs", () => {
+  it("is a share of the blocked time, within its bounds", ({ expect }) => {
+    const delays = [-1, 0, 800, 8_000].map((blockedMs) =>
+      proportionalDelayMs(blockedMs, { divisor: 4, minMs: 100, maxMs: 1_000 }),
+    );
+    expect(delays).toEqual([100, 100, 200, 1_000]);
   });
 });

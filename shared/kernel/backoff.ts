@@ -1,4 +1,4 @@
-/** @module Capped exponential backoff. Callers add jitter themselves, from their own random source. */
+/** @module Capped backoff. Callers add jitter themselves, from their own random source. */
 
 /**
  * Limits the exponent to keep the factor finite, because 0 times Infinity is NaN. Any real cap is reached much earlier.
@@ -16,4 +16,18 @@ export function exponentialDelayMs(
   { firstMs, maxMs }: { readonly firstMs: number; readonly maxMs: number },
 ): number {
   return Math.min(maxMs, firstMs * 2 ** Math.min(step, DOUBLINGS_MAX));
+}
+
+/**
+ * Returns a share of the time for which work has been blocked, between `minMs` and `maxMs`. It needs no count of
+ * attempts, so extra attempts do not lengthen the delay.
+ *
+ * @example
+ * proportionalDelayMs(8_000, { divisor: 4, minMs: 500, maxMs: 60_000 }); // 2_000
+ */
+export function proportionalDelayMs(
+  blockedMs: number,
+  { divisor, minMs, maxMs }: Readonly<Record<"divisor" | "minMs" | "maxMs", number>>,
+): number {
+  return Math.min(maxMs, Math.max(minMs, blockedMs / divisor));
 }
