@@ -198,7 +198,7 @@ function reportObstacle(deps: CoordinatorDeps, unresponsive: readonly string[]):
 
 function describeBootstrap(voters: readonly string[], unresponsive: readonly string[]): string {
   if (voters.length < REPLICAS)
-    return "A new ring needs three voters in REDIS_NODES. Add an empty database for each missing one.";
+    return "A new ring needs three voters in REDIS_NODES. Add an empty database for each missing one. All keys are deleted as soon as you do.";
   if (unresponsive.length === 0) return "Deleting all keys.";
   return `These nodes are not responding: ${unresponsive.join(", ")}. Start them, or give them new, empty databases in REDIS_NODES.`;
 }
