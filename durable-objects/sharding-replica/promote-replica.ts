@@ -61,7 +61,8 @@ export type Promotion =
 
 /** How long a replica may take to catch up with a responsive old primary. */
 const CATCH_UP_MS_MAX = 2_000;
-const POLL_INTERVAL_MS = 20;
+/** The delay doubles after each poll. Running out of subrequests would leave the old primary fenced. */
+const FIRST_POLL_DELAY_MS = 20;
 
 interface Candidate {
   readonly id: string;
@@ -98,7 +99,7 @@ async function resumeOldPrimary(context: PromotionContext, row: ShardRow): Promi
   const { rows, storeOf } = context;
   const epoch = rows.nextEpoch();
   const { owned } = settledSlots(context, row.id);
-  const own = { epoch, state: "own", after: ["own", "fenced"] } as const;
+  const own = { epoch, state: "own", ...whereIntact(context) } as const;
   const rejected = await orNull(mark(storeOf(row.id), owned, own));
   if (rejected === null && row.isDown === 1) return { kind: "no_candidate" };
   const served = rejected === null ? [] : owned.filter((slot) => !rejected.has(slot));
@@ -141,7 +142,7 @@ async function findCandidates(
 async function fenceOldPrimary(context: PromotionContext, row: ShardRow): Promise<number | null> {
   const { rows, sleep, storeOf } = context;
   const epoch = rows.nextEpoch();
-  const fence = { epoch, state: "fenced", after: ["own", "fenced"] } as const;
+  const fence = { epoch, state: "fenced", ...whereIntact(context) } as const;
   const owned = slotsOwnedBy(context, row.id);
   const send = () => orNull(mark(storeOf(row.id), owned, fence));
   let rejectedSlots = await send();
@@ -167,13 +168,14 @@ async function waitForCatchUp(
 ): Promise<Candidate | null> {
   const { clock, sleep } = context;
   const deadlineMs = clock() + CATCH_UP_MS_MAX;
-  for (;;) {
+  for (let delayMs = FIRST_POLL_DELAY_MS; ; delayMs *= 2) {
     const caughtUp = (await findCandidates(context, shard, candidates)).find(({ state }) =>
       [...state.marks.values()].some(({ epoch }) => epoch === fence),
     );
     if (caughtUp !== undefined) return caughtUp;
-    if (clock() >= deadlineMs) return null;
-    await sleep(POLL_INTERVAL_MS);
+    const remainingMs = deadlineMs - clock();
+    if (remainingMs <= 0) return null;
+    await sleep(Math.min(delayMs, remainingMs));
   }
 }
 
@@ -239,6 +241,11 @@ function settledSlots({ rows }: PromotionContext, shard: string) {
   const slotsWhere = (isOwned: boolean) =>
     settled.flatMap((owner) => ((owner.shard === shard) === isOwned ? [owner.slot] : []));
   return { owned: slotsWhere(true), others: slotsWhere(false) };
+}
+
+/** Limits a mark to the slots that the old primary has not lost. Only an operator may accept its outdated data. */
+function whereIntact({ rows }: PromotionContext): Pick<NewMark, "after" | "since"> {
+  return { after: ["own", "fenced"], since: rows.owners().map(({ since }) => since) };
 }
 
 function isOwner(mark: Mark | undefined): boolean {

@@ -42,16 +42,22 @@ export interface NewMark {
   readonly after: readonly (MarkState | "absent")[];
   /** The sequence number that the previous owner of the slots had reached. */
   readonly reached?: number;
+  /** By slot, the lowest epoch that the new mark may replace. An older mark is the only sign of outdated data. */
+  readonly since?: readonly number[];
 }
 
 /** Sets the marks of slots. Returns the marks that it did not replace, by slot. */
 export async function mark(
   { redis, keys }: ShardStore,
   slots: readonly number[],
-  { epoch, state, after, reached = 0 }: NewMark,
+  { epoch, state, after, reached = 0, since = [] }: NewMark,
 ): Promise<ReadonlyMap<number, Mark | null>> {
   const stripes = [...new Set(slots.map(stripeOf))];
-  const toSlots = (stripe: number) => slots.filter((slot) => stripeOf(slot) === stripe).join(" ");
+  const toSlots = (stripe: number) =>
+    slots
+      .filter((slot) => stripeOf(slot) === stripe)
+      .map((slot) => `${slot}:${since[slot] ?? 0}`)
+      .join(" ");
   return await runMark(
     evenIfFull(redis),
     stripes.map((stripe) => keys.stripe(stripe)),

@@ -6,7 +6,7 @@
 -- ARGV[2]    state of the new mark
 -- ARGV[3]    the states that the new mark may replace (`absent` for a slot without a mark)
 -- ARGV[4]    minimum sequence number for stripes that get a new mark
--- ARGV[5..]  per stripe in KEYS: the slots to mark
+-- ARGV[5..]  per stripe in KEYS: the slots to mark, each as `slot:since`. A mark with a lower epoch than `since` stays
 --
 -- Returns the marks that it did not replace: slot, mark, slot, mark, ...
 -- Retry: changes nothing.
@@ -26,10 +26,11 @@ if state == 'fenced' then
 end
 for i, stripe in ipairs(KEYS) do
   local is_changed = false
-  for slot in string.gmatch(ARGV[i + 4], '%d+') do
+  for slot, since in string.gmatch(ARGV[i + 4], '(%d+):(%d+)') do
     local mark = redis.call('HGET', stripe, slot) or '0 absent'
     local old_epoch, old_state = string.match(mark, '^(%d+) (%a+)$')
-    if tonumber(old_epoch) < epoch and string.find(replaceable_states, old_state, 1, true) then
+    local is_outdated = tonumber(old_epoch) < tonumber(since)
+    if tonumber(old_epoch) < epoch and not is_outdated and string.find(replaceable_states, old_state, 1, true) then
       redis.call('HSET', stripe, slot, epoch_text .. ' ' .. state)
       is_changed = true
     elseif tonumber(old_epoch) ~= epoch or old_state ~= state then

@@ -11,6 +11,7 @@ import { startRedisServer } from "../../../local/testing/stores/redis-server.ts"
 import { redisDatabases, storeShards } from "../../../shared/config/databases.ts";
 import { readStores } from "../../../shared/config/redis-stores.ts";
 import { sleep } from "../../../shared/kernel/time.ts";
+import { MAP_TTL_MS } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { createTestService } from "../../http/test/app-fixture.ts";
 import type { Readiness } from "../../monitoring/readiness.ts";
 import { createIsolate } from "../../runtime/test/isolate.ts";
@@ -63,6 +64,7 @@ let call: (
 ) => Promise<{ status: number; text: string }>;
 /** Whether the directory dies as soon as it has fenced the primary. */
 let diesAfterFence: boolean;
+let directoryScripts = 0;
 
 function deploy(source: Server, replicas: readonly Server[]): void {
   const shard = { id: "eu", primary: source.address, replicas: replicas.map((to) => to.address) };
@@ -83,6 +85,7 @@ function deploy(source: Server, replicas: readonly Server[]): void {
       return {
         command: redis.command,
         async script(script, keys, args) {
+          directoryScripts += 1;
           const reply = await redis.script(script, keys, args);
           if (diesAfterFence && args[1] === "fenced") throw new Error("the directory dies");
           return reply;
@@ -91,7 +94,7 @@ function deploy(source: Server, replicas: readonly Server[]): void {
     },
     addressOf: (name) => databaseOf(name).url,
     clock: Date.now,
-    sleep: (ms) => sleep(ms / 50),
+    sleep: (ms) => sleep(ms < MAP_TTL_MS ? ms : ms / 50),
     newId: () => crypto.randomUUID(),
   });
   const env = { SHARD_DIRECTORY: { getByName: () => directory } } as unknown as Env;
@@ -211,6 +214,20 @@ describe("a primary", () => {
   });
 });
 
+describe("a promotion of a former primary that is configured again", () => {
+  beforeEach(async () => {
+    await second.direct.replicaof("NO", "ONE");
+    await failOver();
+    await write("2");
+  });
+
+  it("does not accept its old data", async () => {
+    deploy(primary, []);
+    expect(await failOver()).toMatchObject({ code: "no_candidate" });
+    await expect.poll(listed, PATIENTLY).toEqual([down("lost data")]);
+  });
+});
+
 describe("a replica of a quiet shard is down", () => {
   it("while it follows no server", async () => {
     await first.direct.replicaof("NO", "ONE");
@@ -259,6 +276,14 @@ describe("a planned promotion", () => {
     await first.direct.replicaof("NO", "ONE");
     expect(await failOver()).toMatchObject({ promoted: "second", lostAtMost: { writes: 0 } });
     expect(await read()).toBe("1");
+  });
+
+  it("gives up within the Free plan's subrequests if no replica catches up", async () => {
+    for (const { direct } of [first, second]) await direct.replicaof("NO", "ONE");
+    directoryScripts = 0;
+    expect(await failOver()).toMatchObject({ code: "no_candidate" });
+    expect(directoryScripts).toBeLessThan(25);
+    expect((await write("2")).status).toBe(200);
   });
 });
 
