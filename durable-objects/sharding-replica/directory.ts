@@ -119,6 +119,7 @@ export class Directory {
       storeOf: (shard) => this.#storeOf(shard),
       storeAt: (database, shard) => this.#storeAt(database, shard),
     };
+    this.#forgetDeployedPromotions();
   }
 
   /** Returns the shard map. The first call assigns the slots to the shards. */
@@ -245,6 +246,16 @@ export class Directory {
         throw error;
       }
     });
+  }
+
+  /** Once the configuration names a promoted database as the primary, a later one may list it as a replica again. */
+  #forgetDeployedPromotions(): void {
+    const { shards, addressOf } = this.#deps;
+    for (const row of this.#rows.shards()) {
+      const primary = shards.find(({ id }) => id === row.id)?.primary;
+      if (primary === undefined || addressOf(primary) !== row.promoted) continue;
+      this.#rows.publish(() => this.#rows.saveShard({ ...row, promoted: "" }));
+    }
   }
 
   #recordStall(error: unknown): void {

@@ -226,6 +226,29 @@ describe("a promotion of a former primary that is configured again", () => {
     expect(await failOver()).toMatchObject({ code: "no_candidate" });
     await expect.poll(listed, PATIENTLY).toEqual([down("lost data")]);
   });
+
+  it("returns to the server that has the latest data", async () => {
+    deploy(first, []);
+    await listed();
+    deploy(primary, [first]);
+    expect(await failOver()).toMatchObject({ promoted: "first" });
+    expect(await read()).toBe("2");
+  });
+});
+
+describe("a server that was once promoted", () => {
+  it("can become the replica of a new primary", async () => {
+    await second.direct.replicaof("NO", "ONE");
+    await failOver();
+    deploy(first, []);
+    await expectBoth("up");
+    await follow(second, first);
+    await second.direct.replicaof("NO", "ONE");
+    await follow(first, second);
+    deploy(second, [first]);
+    expect((await write("2")).status).toBe(200);
+    await expectBoth("up", "up");
+  });
 });
 
 describe("a replica of a quiet shard is down", () => {
