@@ -7,15 +7,18 @@ import { MAIN_DATABASE, storeShards } from "../../shared/config/databases.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { MappedShard } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import { isEvictionOn } from "../../shared/redis/eviction.ts";
-import { explainDetached, explainReadOnly } from "../../shared/redis/replication.ts";
+import { explainDetached, explainReadOnly, isUpstash } from "../../shared/redis/replication.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import type { Deps } from "../runtime/deps.ts";
 import { DataLost } from "../sharding-replica/directory-calls.ts";
 import { RequestContext } from "../sharding-replica/http/request-context.ts";
 import { type DependencyState, PROBE_TIMEOUT_MS } from "./probe.ts";
 
-/** An isolate inspects a healthy main database at most this often. Its failing writes raise the alert sooner. */
-const MAIN_CHECK_INTERVAL_MS = 5 * 60_000;
+/**
+ * An isolate inspects a healthy database at most this often if it is the main one, whose failing writes raise the alert
+ * sooner, or on Upstash, where only eviction can be found.
+ */
+const RECHECK_INTERVAL_MS = 5 * 60_000;
 
 /** Replies to `INFO`, by database. */
 type Infos = ReadonlyMap<string, string>;
@@ -50,8 +53,8 @@ export async function inspectRedis(
 async function readInfo(deps: Deps, name: string): Promise<[string, string][]> {
   const { isolate, caches, clock } = deps;
   const cleared = caches.named<true>("healthy-redis", {
-    entriesMax: 1,
-    ttlMs: MAIN_CHECK_INTERVAL_MS,
+    entriesMax: isolate.redisByName.size,
+    ttlMs: RECHECK_INTERVAL_MS,
   });
   if (!isolate.redisByName.has(name) || cleared.get(name, clock())) return [];
   let info = "";
@@ -63,7 +66,7 @@ async function readInfo(deps: Deps, name: string): Promise<[string, string][]> {
     if (error.fault !== "refused") return [];
   }
   const isHealthy = !isEvictionOn(info) && explainReadOnly(info) === undefined;
-  if (name === MAIN_DATABASE && isHealthy) cleared.set(name, true, clock());
+  if (isHealthy && (name === MAIN_DATABASE || isUpstash(info))) cleared.set(name, true, clock());
   return [[name, info]];
 }
 

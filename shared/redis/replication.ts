@@ -1,12 +1,18 @@
-/** @module Reads a database's part in replication from its reply to `INFO`. Upstash reports none of these fields. */
+/** @module Reads a database's part in replication from its reply to `INFO`. */
 
 function field(info: string, name: string): string | undefined {
   const line = info.split("\n").find((candidate) => candidate.startsWith(`${name}:`));
   return line?.slice(name.length + 1).trim();
 }
 
+/** Upstash manages its own replication, and forwards writes from any region to the primary. */
+export function isUpstash(info: string): boolean {
+  return field(info, "upstash_version") !== undefined;
+}
+
 /** Says why a database that should accept writes rejects them, or returns undefined. */
 export function explainReadOnly(info: string): string | undefined {
+  if (isUpstash(info)) return undefined;
   if (field(info, "master_link_status") !== undefined)
     return "It rejects writes, because it is a replica of another server.";
   if (field(info, "min_slaves_good_slaves") === "0")
