@@ -7,6 +7,7 @@ import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { timeOfSequence } from "../../shared/protocols/sharding-replica/sequence.ts";
 import {
   type MappedShard,
+  type ShardMap,
   WRITE_ATTEMPT_MS_MAX,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import {
@@ -77,20 +78,45 @@ export async function shardStates(
   );
 }
 
+/** Returns the lags that are known. It calls a database at most once, because it shares a health check's subrequests. */
+export async function readReplicaLags(
+  context: ShardingContext,
+  { shards }: ShardMap,
+): Promise<readonly { readonly database: string; readonly lagMs: number }[]> {
+  const readLags = async (shard: MappedShard) => {
+    const [primary, ...replicas] = await readStates(context, shard);
+    return shard.replicas.flatMap((database, at) => {
+      const replica = replicas[at];
+      if (primary instanceof Error || replica === undefined || replica instanceof Error) return [];
+      const lagMs = computeLagMs(primary.sequences, replica.sequences, context.attempts.clock());
+      return [{ database, lagMs }];
+    });
+  };
+  const replicated = shards.filter(({ replicas }) => replicas.length > 0);
+  return (await Promise.all(replicated.map(readLags))).flat();
+}
+
+/** Reads a shard's primary, followed by its replicas. */
+function readStates(context: ShardingContext, shard: MappedShard) {
+  const keys = keysOf(context, shard.id);
+  return Promise.all([
+    settle(() => readShardState({ redis: connectPrimary(context, shard), keys }, QUERY_OPTIONS)),
+    ...shard.replicas.map((name) =>
+      settle(() => readShardState({ redis: context.redisNamed(name), keys }, QUERY_OPTIONS)),
+    ),
+  ]);
+}
+
 async function inspectShard(
   context: ShardingContext,
   shard: MappedShard,
   owned: readonly OwnedSlot[],
 ): Promise<ListedShard> {
-  const keys = keysOf(context, shard.id);
   const probe = () =>
     settle(() => probeWrite(connectPrimary(context, shard), [], [], PROBE_OPTIONS));
-  const [primary, firstProbe, ...replicas] = await Promise.all([
-    settle(() => readShardState({ redis: connectPrimary(context, shard), keys }, QUERY_OPTIONS)),
+  const [[primary, ...replicas], firstProbe] = await Promise.all([
+    readStates(context, shard),
     probe(),
-    ...shard.replicas.map((name) =>
-      settle(() => readShardState({ redis: context.redisNamed(name), keys }, QUERY_OPTIONS)),
-    ),
   ]);
   const isIntact = !(primary instanceof Error) && !owned.some((slot) => hasLost(primary, slot));
   const isSlow = (probed: unknown) =>
