@@ -31,6 +31,15 @@ export class BatchMemory {
     return bytes;
   }
 
+  /** Whether more than half of the memory is reserved. */
+  get isScarce(): boolean {
+    const reservedBytes = [...this.#reservations.values()].reduce(
+      (sum, { bytes }) => sum + bytes,
+      0,
+    );
+    return reservedBytes > ALL_BATCHES_BYTES_MAX / 2;
+  }
+
   shrink(objectId: string, bytes: number): void {
     const reservation = this.#reservations.get(objectId);
     if (bytes === 0) this.#reservations.delete(objectId);

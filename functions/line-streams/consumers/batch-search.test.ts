@@ -12,6 +12,7 @@ async function search(
     isLastDelivery = (_item: number): boolean => false,
     deliveriesOf = (_item: number): number => 1,
     durationMs = 0,
+    isFallingBehind = false,
   } = {},
 ) {
   const calls: (readonly number[])[] = [];
@@ -21,6 +22,7 @@ async function search(
   const numbers = (messages: readonly { n: number }[]) => messages.map(({ n }) => n);
   await searchBatch(batch, {
     random,
+    isFallingBehind,
     isLastDelivery: ({ n }) => isLastDelivery(n),
     async call(messages) {
       const items = numbers(messages);
@@ -110,6 +112,25 @@ it.for([
   },
 );
 
+it.for([
+  { deliveries: 2, isFallingBehind: true, callCount: 4 },
+  { deliveries: 3, isFallingBehind: true, callCount: 62 },
+  { deliveries: 9, isFallingBehind: true, callCount: 4 },
+  { deliveries: 10, isFallingBehind: true, callCount: 62 },
+  { deliveries: 2, isFallingBehind: false, callCount: 62 },
+])(
+  "spends a limited rate on new messages rather than on retries: %j",
+  async ({ deliveries, isFallingBehind, callCount }) => {
+    const isBad = (item: number) => item < 30;
+    const { calls, done } = await search(rejecting(isBad), {
+      isFallingBehind,
+      deliveriesOf: (item) => (isBad(item) ? deliveries : 1),
+      isLastDelivery: (item) => isBad(item) && deliveries === 10,
+    });
+    expect([calls.length, done.length]).toEqual([callCount, 70]);
+  },
+);
+
 it("does not take a run of bad messages for an outage once a call has succeeded", async () => {
   const isBad = (item: number) => item % 10 > 4;
   const { done } = await search((items) => (items.some(isBad) ? "unknown" : null));
@@ -143,6 +164,7 @@ it("settles each message once, and fails a last delivery only alone, whatever th
         isLastDelivery: (item) => last.has(item),
         deliveriesOf: () => 1 + Math.floor(random() * 4),
         durationMs: 5_000 * random() ** 3,
+        isFallingBehind: random() < 0.5,
       },
     );
     expect([...done, ...retried.flat()].toSorted((a, b) => a - b)).toEqual(BATCH);

@@ -11,7 +11,7 @@ import { pause } from "../../../shared/client/platform/abortable.ts";
 
 /** Waits in a row. Other clients may share the limit, and take many of its windows. */
 export const WAITS_MAX = 20;
-/** The total of those waits: five minutes, plus jitter. The object stays awake for them, and holds its batch's memory. */
+/** The total of those waits: five minutes, plus jitter. The object stays awake for them. */
 export const WAITED_MS_MAX: number = 300_000 * (1 + RETRY_AFTER_JITTER);
 /** Replaces a delay that is invalid or 0. A header counts whole seconds, so it may have been rounded down. */
 export const FALLBACK_DELAY_MS = 1_000;
@@ -22,23 +22,25 @@ export class RateLimitWait {
   #waits = 0;
   #waitedMs = 0;
   #skipController: AbortController | undefined;
-  #hasWaited = false;
 
-  /**
-   * Resolves to false at once if the delay exceeds the bounds.
-   *
-   * @param onFirstWait called at most once in the life of this object
-   */
-  async wait(requestedMs: number, onFirstWait: () => void): Promise<boolean> {
+  /** Whether the destination is known to have a rate limit. */
+  get hasWaited(): boolean {
+    return this.#skipController !== undefined;
+  }
+
+  /** The total of the waits in a row, including the current one. */
+  get waitedMs(): number {
+    return this.#waitedMs;
+  }
+
+  /** Starts a wait, or returns null if it would exceed the bounds. */
+  start(requestedMs: number): Promise<unknown> | null {
     const delayMs = requestedMs || FALLBACK_DELAY_MS;
-    if (this.#waits === WAITS_MAX || this.#waitedMs + delayMs > WAITED_MS_MAX) return false;
+    if (this.#waits === WAITS_MAX || this.#waitedMs + delayMs > WAITED_MS_MAX) return null;
     this.#waits += 1;
     this.#waitedMs += delayMs;
-    if (!this.#hasWaited) onFirstWait();
-    this.#hasWaited = true;
     this.#skipController = new AbortController();
-    await Promise.all([pause(WAIT_MS_MIN), pause(delayMs, this.#skipController.signal)]);
-    return true;
+    return Promise.all([pause(WAIT_MS_MIN), pause(delayMs, this.#skipController.signal)]);
   }
 
   /** Ends the current wait, if any. */

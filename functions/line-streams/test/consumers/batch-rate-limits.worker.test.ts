@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, it, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
+import { ALL_BATCHES_BYTES_MAX, BATCH_BYTES_MAX } from "../../consumers/batch-memory.ts";
 import { RetryAfterError } from "../../consumers/index.ts";
 import {
   FALLBACK_DELAY_MS,
@@ -85,7 +86,7 @@ it("is not hurried by a send, but by retryNow, and bounds the total of its waits
   expect,
 }) => {
   const onError = vi.fn();
-  const wait = vi.spyOn(RateLimitWait.prototype, "wait");
+  const wait = vi.spyOn(RateLimitWait.prototype, "start");
   const skip = vi.spyOn(RateLimitWait.prototype, "skip");
   const delayMs = 0.6 * WAITED_MS_MAX;
   const { topic, group, object, calls } = createBatchedTopic({
@@ -158,4 +159,29 @@ it("delays only the message that was passed to fail, or that handle threw for", 
     [0, 1],
     [0, 1],
   ]);
+});
+
+it("leaves memory for other groups during long waits, and loses no delivery over that", async ({
+  expect,
+}) => {
+  let isLimited = true;
+  const handleAll = () => isLimited && limited(240_000);
+  const groupCount = (1.5 * ALL_BATCHES_BYTES_MAX) / BATCH_BYTES_MAX;
+  const waiting = Array.from({ length: groupCount }, () =>
+    createBatchedTopic({ maxDeliveries: 1, handleAll }),
+  );
+  for (const { topic, calls } of waiting) {
+    await topic.sendAll(Array(15).fill({ payload: "x".repeat(60_000) }));
+    await until(() => calls.length > 0);
+  }
+  const healthy = createBatchedTopic();
+  await healthy.topic.send("unaffected");
+  await healthy.drained();
+  expect(waiting.map(({ calls }) => calls.length)).toEqual(Array(groupCount).fill(1));
+  isLimited = false;
+  for (const { group, drained, deadPayloads } of waiting) {
+    await group.retryNow({ id: "0-0-0", deliveries: 1, nextAttemptAt: null });
+    await drained();
+    expect(await deadPayloads()).toEqual([]);
+  }
 });
