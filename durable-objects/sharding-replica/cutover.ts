@@ -23,6 +23,7 @@ import {
   SourceLost,
   slotOf,
   updateMoves,
+  whereIntact,
 } from "./move-slots.ts";
 import { mark } from "./redis/migration-scripts.ts";
 import type { Move } from "./rows.ts";
@@ -40,7 +41,7 @@ export async function cutOver(context: MoveContext, batch: SlotBatch): Promise<v
   const fencedAtMs = clock();
   const epoch = rows.nextEpoch();
   if (!steps.has("handing_over")) updateMoves(rows, slots, () => ({ step: "switching" }));
-  const fence = { epoch, state: "fenced", after: ["own", "fenced"] } as const;
+  const fence = { epoch, state: "fenced", ...whereIntact(rows) } as const;
   if ((await mark(storeOf(source), slots, fence)).size > 0) throw new SourceLost(source);
   try {
     await handOver(context, batch, epoch);
@@ -92,7 +93,7 @@ export async function unfenceSource(
   { source, slots }: SlotBatch,
 ): Promise<void> {
   const since = rows.nextEpoch();
-  const own = { epoch: since, state: "own", after: ["own", "fenced"] } as const;
+  const own = { epoch: since, state: "own", ...whereIntact(rows) } as const;
   if ((await mark(storeOf(source), slots, own)).size > 0) throw new SourceLost(source);
   rows.publish(() => {
     for (const slot of slots) rows.saveOwner(slot, source, since);

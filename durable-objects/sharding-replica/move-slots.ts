@@ -34,6 +34,7 @@ import {
   exportRecords,
   importRecords,
   mark,
+  type NewMark,
   pruneRecords,
   type RawRecord,
   readDigests,
@@ -69,7 +70,7 @@ export interface SlotBatch {
   readonly slots: readonly number[];
 }
 
-/** The source lacks the ownership mark for a slot. Its data is probably lost, and an operator must intervene. */
+/** The source lacks the current ownership mark for a slot. Its data is probably lost, and an operator must intervene. */
 export class SourceLost extends Error {
   override readonly name = "SourceLost";
   readonly shard: string;
@@ -105,7 +106,7 @@ export async function clearNonOwnerCopy(
   }: { readonly owner: string; readonly other: string; readonly slots: readonly number[] },
 ): Promise<void> {
   const cursors = slots.map((slot) => ({ slot, after: 0 }));
-  requireOwner(owner, await changesAfter(context.storeOf(owner), cursors, 1));
+  requireOwner(context.rows, owner, await changesAfter(context.storeOf(owner), cursors, 1));
   await clearSlots(context, other, slots);
 }
 
@@ -144,7 +145,7 @@ export async function copy(
     const moves = loadMoves(rows, remainingSlots);
     const cursors = moves.map(({ slot, cursor }) => ({ slot, after: cursor }));
     const pages = await changesAfter(storeOf(source), cursors, PAGE_RECORDS);
-    requireOwner(source, pages);
+    requireOwner(rows, source, pages);
     const changes = pages.flatMap((page) => page.changes);
     const members = changes.map(({ member }) => member);
     const exportedRecords =
@@ -185,9 +186,18 @@ function findStaleIndexEntries(
   });
 }
 
-/** @throws SourceLost if the shard neither owns nor has fenced one of the slots */
-function requireOwner(shard: string, slots: readonly SlotChanges[]): void {
-  const isOwner = slots.every(({ mark }) => mark?.state === "own" || mark?.state === "fenced");
+/** Limits a mark to the slots that their owner has not lost. Only an operator may accept a former primary's data. */
+export function whereIntact(rows: DirectoryRows): Required<Pick<NewMark, "after" | "since">> {
+  return { after: ["own", "fenced"], since: rows.map()?.since ?? [] };
+}
+
+/** @throws SourceLost if the shard has lost one of the slots, or has only outdated data for it */
+function requireOwner(rows: DirectoryRows, shard: string, slots: readonly SlotChanges[]): void {
+  const { after, since } = whereIntact(rows);
+  const isOwner = slots.every(
+    ({ slot, mark }) =>
+      mark !== null && after.includes(mark.state) && mark.epoch >= (since[slot] ?? 0),
+  );
   if (!isOwner) throw new SourceLost(shard);
 }
 
@@ -219,7 +229,7 @@ export async function prune(
       changesAfter(storeOf(source), cursors, PAGE_NAMES),
       changesAfter(storeOf(target), cursors, PAGE_NAMES),
     ]);
-    requireOwner(source, originals);
+    requireOwner(rows, source, originals);
     const sourceChangeIds = new Set(originals.flatMap(({ changes }) => changes.map(changeId)));
     const pages = copies.map((copy, index) => {
       const after = Math.min(completeUpTo(copy), completeUpTo(originals[index]));

@@ -29,7 +29,7 @@ import {
 } from "../../shared/protocols/sharding-replica/shard-state.ts";
 import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts";
 import { restoreSourceOwnership, revokeImport } from "./cutover.ts";
-import { type MoveContext, restartMoves } from "./move-slots.ts";
+import { type MoveContext, restartMoves, whereIntact } from "./move-slots.ts";
 import { ALL_MARK_STATES, mark, type NewMark } from "./redis/migration-scripts.ts";
 import { isInCutover, type ShardRow } from "./rows.ts";
 
@@ -99,7 +99,7 @@ async function resumeOldPrimary(context: PromotionContext, row: ShardRow): Promi
   const { rows, storeOf } = context;
   const epoch = rows.nextEpoch();
   const { owned } = settledSlots(context, row.id);
-  const own = { epoch, state: "own", ...whereIntact(context) } as const;
+  const own = { epoch, state: "own", ...whereIntact(rows) } as const;
   const rejected = await orNull(mark(storeOf(row.id), owned, own));
   if (rejected === null && row.isDown === 1) return { kind: "no_candidate" };
   const served = rejected === null ? [] : owned.filter((slot) => !rejected.has(slot));
@@ -142,7 +142,7 @@ async function findCandidates(
 async function fenceOldPrimary(context: PromotionContext, row: ShardRow): Promise<number | null> {
   const { rows, sleep, storeOf } = context;
   const epoch = rows.nextEpoch();
-  const fence = { epoch, state: "fenced", ...whereIntact(context) } as const;
+  const fence = { epoch, state: "fenced", ...whereIntact(rows) } as const;
   const owned = slotsOwnedBy(context, row.id);
   const send = () => orNull(mark(storeOf(row.id), owned, fence));
   let rejectedSlots = await send();
@@ -241,11 +241,6 @@ function settledSlots({ rows }: PromotionContext, shard: string) {
   const slotsWhere = (isOwned: boolean) =>
     settled.flatMap((owner) => ((owner.shard === shard) === isOwned ? [owner.slot] : []));
   return { owned: slotsWhere(true), others: slotsWhere(false) };
-}
-
-/** Limits a mark to the slots that the old primary has not lost. Only an operator may accept its outdated data. */
-function whereIntact({ rows }: PromotionContext): Pick<NewMark, "after" | "since"> {
-  return { after: ["own", "fenced"], since: rows.owners().map(({ since }) => since) };
 }
 
 function isOwner(mark: Mark | undefined): boolean {

@@ -1,4 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
+import { ROLLBACK_MS } from "../../../durable-objects/sharding-replica/migrate.ts";
+import { SourceLost } from "../../../durable-objects/sharding-replica/move-slots.ts";
+import type { MoveStep } from "../../../durable-objects/sharding-replica/rows.ts";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { useBareRedis, useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
@@ -143,6 +146,44 @@ describe("a shard whose address changes", () => {
     expect(await fixture.isolate().textOf(newSession(), "k")).toBe("first");
     address = "second";
     expect(await put("rejected")).toBe("lost");
+  });
+});
+
+describe("a migration from a former primary that is configured again", () => {
+  it.for<[MoveStep, "finishes" | "is rolled back"]>([
+    ["planned", "finishes"],
+    ["switching", "finishes"],
+    ["switching", "is rolled back"],
+  ])("stalls at the step %s, and %s once the address is corrected", async ([step, ending]) => {
+    spyOnLog("warn");
+    const sql = memorySql();
+    let primary: RedisPort = redis;
+    let isMisconfigured = false;
+    let aheadMs = 0;
+    const redisNamed = (name: string) => {
+      const isAtStep = () =>
+        sql.exec("SELECT slot FROM moves WHERE step = ?", step).toArray().length > 0;
+      return name === "b" || (isMisconfigured && isAtStep()) ? redis : primary;
+    };
+    const shards = ["a", "b"].map((id) => ({ id, primary: id, replicas: [] }));
+    fixture = createFixture({ sql, shards, redisNamed, clock: () => Date.now() + aheadMs });
+    const { directory } = fixture;
+    await filled();
+    primary = other.port;
+    await directory.acceptLoss();
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "new");
+    await directory.start("leave", "a");
+    isMisconfigured = true;
+    await expect(directory.work()).rejects.toThrow(SourceLost);
+    if (ending === "is rolled back") directory.rollBack("latest");
+    await expect(directory.work()).rejects.toThrow(SourceLost);
+    expect(directory.migration("latest")).toMatchObject({
+      movedSlots: 0,
+      trouble: expect.stringContaining("Shard a has lost"),
+    });
+    isMisconfigured = false;
+    while ((await directory.work()) !== null) aheadMs += ROLLBACK_MS;
+    for (const key of KEYS) expect(await fixture.isolate().textOf(newSession(), key)).toBe("new");
   });
 });
 
