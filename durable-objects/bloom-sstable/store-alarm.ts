@@ -9,18 +9,24 @@
  * Cloudflare rejects `setAlarm` at an account's limits, and retries an alarm only if its handler throws.
  */
 import type { Clock } from "../../shared/kernel/time.ts";
+import { throttledWarning } from "../../shared/kernel/warnings.ts";
 import { isAlarmLost, setAlarm } from "../set-alarm.ts";
 
 export class StoreAlarm {
   readonly #storage: Pick<DurableObjectStorage, "setAlarm">;
   readonly #clock: Clock;
+  readonly #label: string;
+  readonly #warn: (message: string) => void;
   #setForMs = Number.POSITIVE_INFINITY;
   #latestWrite: Promise<void> = Promise.resolve();
   #hasFailed = false;
 
-  constructor(storage: Pick<DurableObjectStorage, "setAlarm">, clock: Clock) {
+  /** @param label names the store in the log */
+  constructor(storage: Pick<DurableObjectStorage, "setAlarm">, clock: Clock, label: string) {
     this.#storage = storage;
     this.#clock = clock;
+    this.#label = label;
+    this.#warn = throttledWarning(clock);
   }
 
   wakeNow(): Promise<void> {
@@ -54,6 +60,9 @@ export class StoreAlarm {
     this.#hasFailed = false;
     this.#latestWrite = setAlarm(this.#storage, atMs).catch((error: unknown) => {
       this.#hasFailed = true;
+      this.#warn(
+        `${this.#label} could not set its alarm (${error}), so unsent messages and compaction may wait for its next call. Follow "Resume after a spending limit" in docs/recovery.md, whose export calls every store.`,
+      );
       throw error;
     });
     return this.#latestWrite;
