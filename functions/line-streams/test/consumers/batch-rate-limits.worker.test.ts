@@ -1,6 +1,10 @@
 import { afterEach, beforeEach, it, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
-import { ALL_BATCHES_BYTES_MAX, BATCH_BYTES_MAX } from "../../consumers/batch-memory.ts";
+import {
+  ALL_BATCHES_BYTES_MAX,
+  BATCH_BYTES_MAX,
+  batchMemory,
+} from "../../consumers/batch-memory.ts";
 import { RetryAfterError } from "../../consumers/index.ts";
 import {
   FALLBACK_DELAY_MS,
@@ -184,4 +188,32 @@ it("leaves memory for other groups during long waits, and loses no delivery over
     await drained();
     expect(await deadPayloads()).toEqual([]);
   }
+});
+
+it("keeps its place in a search while other groups hold most of the memory", async ({
+  expect,
+  onTestFinished,
+}) => {
+  const others = ["a", "b", "c", "d", "e"];
+  for (const id of others) batchMemory.reserve(id, Date.now());
+  onTestFinished(() => {
+    for (const id of others) batchMemory.shrink(id, 0);
+  });
+  expect(batchMemory.isScarce).toBe(true);
+  const { topic, group, calls, stats, deadPayloads } = createBatchedTopic({
+    maxDeliveries: 1,
+    handleAll(messages) {
+      if (calls.length % 2 === 0) return limited(60_000);
+      if (messages.some(({ payload }) => payload === 0)) throw new Error("Bad row");
+      return undefined;
+    },
+  });
+  await topic.sendAll(numbered(4));
+  await until(async () => {
+    await group.retryNow({ id: "0-0-0", deliveries: 1, nextAttemptAt: null });
+    const { lag, pending } = await stats();
+    return calls.length > 20 || lag + pending === 0;
+  });
+  expect(await deadPayloads()).toEqual([0]);
+  expect(calls.filter(({ length }) => length === 4)).toHaveLength(1);
 });
