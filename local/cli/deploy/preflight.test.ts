@@ -149,16 +149,22 @@ describe("the preflight checks", () => {
     expect(problems({ known: known({ [name]: value }) })).toEqual([]);
   });
 
-  it("report any number of voters but three, and two voters on one database", ({ expect }) => {
+  it("report too few voters, but let a node be added or moved out of a shared database", ({
+    expect,
+  }) => {
     const withNodes = (REDIS_NODES: string) => problems({ known: known({ REDIS_NODES }) });
     expect(withNodes(nodes("voter", "voter", "voter", "spare"))).toEqual([]);
     expect(withNodes(nodes("voter", "voter", "spare"))).toMatchObject([
-      { what: 'REDIS_NODES must have 3 nodes with the role "voter", not 2' },
+      { what: 'REDIS_NODES must have at least 3 nodes with the role "voter", not 2' },
     ]);
     const same = nodes("voter", "voter", "voter").replaceAll("n2.upstash", "n1.upstash");
-    expect(withNodes(same)).toMatchObject([
-      { what: "REDIS_NODES lists the same database twice (n1.upstash.io)" },
+    expect([withNodes(same), withNodes(nodes("voter", "voter", "voter", "voter"))]).toEqual([
+      [],
+      [],
     ]);
+    expect(deploymentNotes({ ...COMPLETE, known: known({ REDIS_NODES: same }) }).join()).toContain(
+      "the same database twice (n1.upstash.io)",
+    );
   });
 });
 

@@ -40,7 +40,7 @@ export interface Problem {
   readonly fix: string;
 }
 
-const VOTER_COUNT = 3;
+const VOTERS_MIN = 3;
 
 /** @param findConfigErrors the Worker's own validation of its bindings, so that the messages match what callers would see */
 export function deploymentProblems(
@@ -62,6 +62,7 @@ export function deploymentNotes(deployment: Deployment): readonly string[] {
   return [
     ...omittedStoreNotes(deployment),
     ...singleDatabaseNotes(deployment),
+    ...sharedNodeNotes(deployment),
     ...operatorNotes(deployment),
   ];
 }
@@ -244,21 +245,21 @@ function voterProblems(deployment: Deployment): readonly Problem[] {
   // Null if REDIS_NODES is unset or malformed. The Worker's own validation reports the latter.
   const { redisNodes: nodes } = readStores(toPlainValues(deployment.known));
   if (nodes === null) return [];
-  const fix = correctionHint(deployment, "REDIS_NODES");
-  const problems: Problem[] = [];
-  const voters = nodes.filter(({ role }) => role === "voter");
-  if (voters.length !== VOTER_COUNT) {
-    problems.push({
-      what: `REDIS_NODES must have ${VOTER_COUNT} nodes with the role "voter", not ${voters.length}`,
-      fix,
-    });
-  }
+  const { length } = nodes.filter(({ role }) => role === "voter");
+  if (length >= VOTERS_MIN) return [];
+  const what = `REDIS_NODES must have at least ${VOTERS_MIN} nodes with the role "voter", not ${length}`;
+  return [{ what, fix: correctionHint(deployment, "REDIS_NODES") }];
+}
+
+/** Only a note, because nodes share the main Redis while their keys move out of it. */
+function sharedNodeNotes({ known }: Deployment): readonly string[] {
+  const nodes = readStores(toPlainValues(known)).redisNodes ?? [];
   const hosts = nodes.map(({ url }) => (URL.canParse(url) ? new URL(url).host : url));
   const duplicateHost = hosts.find((host, index) => hosts.indexOf(host) !== index);
-  if (duplicateHost !== undefined) {
-    problems.push({ what: `REDIS_NODES lists the same database twice (${duplicateHost})`, fix });
-  }
-  return problems;
+  if (duplicateHost === undefined) return [];
+  return [
+    `REDIS_NODES lists the same database twice (${duplicateHost}), so those nodes fail together.`,
+  ];
 }
 
 // Decides in which database a deploy creates the tables: the one in the secrets file or, with `--apply-schema`, the one

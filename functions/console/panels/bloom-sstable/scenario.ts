@@ -14,7 +14,7 @@ export type Lookups = Readonly<
 >;
 
 export const BATCH_SIZE = 100;
-/** All pages share one store, because a store cannot be deleted. */
+/** All pages share one store. */
 const path = { store: "console-orders" };
 /** The orders expire, because a closing page has no time to delete this many keys. */
 const ORDER_TTL_MS = 10 * 60_000;
