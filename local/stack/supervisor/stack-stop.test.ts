@@ -33,9 +33,10 @@ function redisServerWithoutLinks(dir: string): string {
   return programs;
 }
 
-async function isReady(port: number): Promise<boolean> {
+/** Whether the Worker is up, and reports a replica that is not following its primary. */
+async function reportsReplica(port: number): Promise<boolean> {
   return fetch(`http://127.0.0.1:${port}/health/ready`).then(
-    ({ status }) => status === 200,
+    async (response) => response.status === 503 && /\breplica\b/i.test(await response.text()),
     () => false,
   );
 }
@@ -70,7 +71,7 @@ describe("Ctrl-C while the stack starts", () => {
     const bases = await freeBases();
     const { process: stack, output } = spawnStack({ bases, dataDir, env });
     onTestFinished(() => void stack.kill("SIGKILL"));
-    while (!(await isReady(bases.port))) {
+    while (!(await reportsReplica(bases.port))) {
       if (stack.exitCode !== null) throw new Error(output());
       await setTimeout(100);
     }

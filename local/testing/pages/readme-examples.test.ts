@@ -7,12 +7,13 @@ import { countCurlCommands, expectLinesWork, readCurlExamples } from "./readme-e
 
 /**
  * The curl commands of the examples and guides call their own apps, which other tests start. The one in the backup
- * workflow calls the user's monitoring service.
+ * workflow calls the user's monitoring service. The rehearsals run the commands of `docs/databases.md`.
  */
 const PAGES = repositoryPaths()
   .filter((path) => path.endsWith(".md") || path.endsWith("/curl-examples.sh"))
   .filter(
-    (path) => !/^(?:examples\/|docs\/(?:guides\/|getting-started|nightly-backups))/.test(path),
+    (path) =>
+      !/^(?:examples\/|docs\/(?:guides\/|databases|getting-started|nightly-backups))/.test(path),
   )
   .filter((path) => readRepositoryFile(path).includes("curl "));
 
