@@ -68,15 +68,15 @@ async function select(sql: string): Promise<string[][]> {
   return Object(await response.json()).result.rows;
 }
 
-/** The library's finished spans, each with its name and its unprefixed attributes. */
+/** The library's finished spans, each with its name and its unprefixed attributes, except those that the runtime adds. */
 async function spansWhere(condition: string): Promise<Record<string, unknown>[]> {
   const rows = await select(
     `name, json(attributes) FROM spans WHERE ${OURS} AND duration_ms IS NOT NULL AND ${condition} ORDER BY rowid`,
   );
-  return rows.map(([name, attributes]) => ({
-    name,
-    ...JSON.parse(attributes?.replaceAll('"kv.', '"') ?? "{}"),
-  }));
+  return rows.map(([name, attributes]) => {
+    const all = Object.entries(JSON.parse(attributes?.replaceAll('"kv.', '"') ?? "{}"));
+    return { name, ...Object.fromEntries(all.filter(([key]) => !key.startsWith("cloudflare."))) };
+  });
 }
 
 /** Sends a request, and returns the spans of its trace. */
