@@ -141,6 +141,7 @@ export class DirectoryRows {
   readonly #sql: Sql;
   readonly #resolveDatabases: DatabaseResolver;
   #map: ShardMap | null = null;
+  #shards: readonly ShardRow[] | null = null;
 
   constructor(sql: Sql, databases: DatabaseResolver) {
     this.#sql = sql;
@@ -193,13 +194,15 @@ export class DirectoryRows {
   }
 
   shards(): readonly ShardRow[] {
-    return this.#read<ShardRow>("SELECT * FROM shards ORDER BY position");
+    this.#shards ??= this.#read<ShardRow>("SELECT * FROM shards ORDER BY position");
+    return this.#shards;
   }
 
   /** Once a map exists, this must be called inside `publish`. */
   saveShard({ id, position, incarnation, promoted, isDown }: ShardRow): void {
     const values = [id, position, incarnation, promoted, isDown] as const;
     this.#sql.exec("INSERT OR REPLACE INTO shards VALUES (?, ?, ?, ?, ?)", ...values);
+    this.#shards = null;
   }
 
   /** Once a map exists, this must be called inside `publish`. */

@@ -16,7 +16,7 @@ it("loses no write while a slot moves, even from a Worker with the old map", asy
   let beforeFence = async () => {};
   const script: RedisPort["script"] = async (source, keys, args, options) => {
     const [, state, , , ...slots] = args;
-    if (state === "fenced" && slots.join(" ").split(" ").includes("52")) await beforeFence();
+    if (state === "fenced" && /\b52:/.test(slots.join(" "))) await beforeFence();
     return redis.script(source, keys, args, options);
   };
   const fixture = createFixture({
