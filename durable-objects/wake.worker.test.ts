@@ -205,7 +205,7 @@ it("the ShardDirectory reads neither a row for each slot nor its history", async
     const readMap = async (directory: ShardDirectory) => maps.push(await directory.map());
     await wake(readMap);
     fill("migrations", 100, "i, 'done', 'a', 'join', 1, 1, 1, 1");
-    expect(await wake(readMap)).toEqual({ read: 15, written: 0 });
+    expect(await wake(readMap)).toEqual({ read: 9, written: 0 });
     expect(maps).toEqual([expect.objectContaining({ kind: "map" }), maps[0]]);
   });
 });
