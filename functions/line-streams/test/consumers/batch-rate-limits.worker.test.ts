@@ -1,5 +1,4 @@
-import { afterEach, beforeEach, it, vi } from "vitest";
-import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
+import { afterEach, it, vi } from "vitest";
 import {
   ALL_BATCHES_BYTES_MAX,
   BATCH_BYTES_MAX,
@@ -13,14 +12,9 @@ import {
   WAITS_MAX,
 } from "../../consumers/rate-limit-wait.ts";
 import { createBatchedTopic, numbered } from "./batch-fixture.ts";
-import { createConsumedTopic, until } from "./fixture.ts";
+import { collectLog, createConsumedTopic, until } from "./fixture.ts";
 
-let logged: string[];
-beforeEach(() => {
-  logged = [];
-  for (const level of ["error", "warn"] as const)
-    spyOnLog(level).mockImplementation((...parts) => logged.push(parts.join(" ")));
-});
+const logged = collectLog();
 afterEach(() => void vi.restoreAllMocks());
 
 const limited = (delay: number | string) => Promise.reject(new RetryAfterError("Too many", delay));

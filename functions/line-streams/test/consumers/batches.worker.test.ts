@@ -1,6 +1,5 @@
 import { runInDurableObject } from "cloudflare:test";
-import { afterEach, beforeEach, describe, it, onTestFinished, vi } from "vitest";
-import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
+import { afterEach, describe, it, onTestFinished, vi } from "vitest";
 import { KvError } from "../../../../shared/client/problem.ts";
 import { BATCH_BYTES_MAX, batchMemory } from "../../consumers/batch-memory.ts";
 import { CrashIsolation } from "../../consumers/crash-isolation.ts";
@@ -12,16 +11,11 @@ import {
 } from "../../consumers/index.ts";
 import type { Delivery } from "../../poll.ts";
 import { createBatchedTopic, limitSubrequests, numbered } from "./batch-fixture.ts";
-import { gate, redis, until } from "./fixture.ts";
+import { collectLog, gate, redis, until } from "./fixture.ts";
 
 const HOUR_MS = 3_600_000;
 
-let logged: string[];
-beforeEach(() => {
-  logged = [];
-  for (const level of ["error", "warn"] as const)
-    spyOnLog(level).mockImplementation((...parts) => logged.push(parts.join(" ")));
-});
+const logged = collectLog();
 afterEach(() => void vi.restoreAllMocks());
 
 const hang = () => new Promise(() => {});

@@ -1,18 +1,12 @@
 import { env } from "cloudflare:workers";
-import { afterEach, beforeEach, describe, it, vi } from "vitest";
-import { claimLinesAbout, spyOnLog } from "../../../../local/testing/spy-on-log.ts";
+import { afterEach, describe, it, vi } from "vitest";
+import { claimLinesAbout } from "../../../../local/testing/spy-on-log.ts";
 import { KvError } from "../../../../shared/client/problem.ts";
 import { patterns } from "../../../library/patterns.ts";
 import { consumers, PermanentError } from "../../consumers/index.ts";
-import { call, createConsumedTopic, gate, redis, until } from "./fixture.ts";
+import { call, collectLog, createConsumedTopic, gate, redis, until } from "./fixture.ts";
 
-let logged: string[];
-beforeEach(() => {
-  logged = [];
-  for (const level of ["error", "warn"] as const) {
-    spyOnLog(level).mockImplementation((...parts) => logged.push(parts.join(" ")));
-  }
-});
+const logged = collectLog();
 afterEach(() => void vi.restoreAllMocks());
 
 describe("a handler in `consumers`", () => {

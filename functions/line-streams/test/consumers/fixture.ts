@@ -4,8 +4,8 @@
  */
 import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { env, exports } from "cloudflare:workers";
-import { inject, vi } from "vitest";
-import { claimLinesAbout } from "../../../../local/testing/spy-on-log.ts";
+import { beforeEach, inject, vi } from "vitest";
+import { claimLinesAbout, spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { patterns } from "../../../library/patterns.ts";
 import type { HandlerOptions } from "../../consumers/handler-types.ts";
@@ -14,6 +14,17 @@ import { createHttpCalls } from "../http-calls.ts";
 
 const http = createHttpCalls(exports.default, inject("apiKey"));
 export const { call } = http;
+
+/** Returns the list that holds the errors and warnings of the running test. */
+export function collectLog(): readonly string[] {
+  const logged: string[] = [];
+  beforeEach(() => {
+    logged.length = 0;
+    for (const level of ["error", "warn"] as const)
+      spyOnLog(level).mockImplementation((...parts) => logged.push(parts.join(" ")));
+  });
+  return logged;
+}
 /** Shorter than an announcement, at the end of which a message is fetched even without a wake-up. */
 const PATIENT = { timeout: 18_000, interval: 10 };
 export const until = (isSo: () => unknown) => vi.waitUntil(isSo, PATIENT);
