@@ -164,7 +164,8 @@ it("leaves memory for other groups during long waits, and loses no delivery over
 }) => {
   let isLimited = true;
   const handleAll = () => isLimited && limited(240_000);
-  const groupCount = (1.5 * ALL_BATCHES_BYTES_MAX) / BATCH_BYTES_MAX;
+  // A fetch gets only a share of the free memory, so it takes this many groups to use it up.
+  const groupCount = (3 * ALL_BATCHES_BYTES_MAX) / BATCH_BYTES_MAX;
   const waiting = Array.from({ length: groupCount }, () =>
     createBatchedTopic({ maxDeliveries: 1, handleAll }),
   );
