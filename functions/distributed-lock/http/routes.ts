@@ -5,12 +5,13 @@
 import type { LockServer } from "../../../durable-objects/distributed-lock/lock-server.ts";
 import type { TooFewNodes } from "../../../durable-objects/distributed-lock/majority-vote.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
+import { type Outcome, UpstreamError } from "../../../shared/kernel/errors.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
 import { mayHaveDisconnected, surviveDisconnect } from "../../http/client-disconnect.ts";
 import { endpoint } from "../../http/endpoint.ts";
 import { staleFence } from "../../http/problems/common-problems.ts";
-import type { ProblemDetails } from "../../http/problems/problem.ts";
+import { ErrorReply } from "../../http/problems/problem.ts";
 import { KNOWN_OUTAGE, STORE_LIMITS } from "../../http/problems/store-limits.ts";
 import { empty, json, lateReply } from "../../http/reply.ts";
 import { callNamedObject, objectBinding } from "../../runtime/durable-object-call.ts";
@@ -43,9 +44,13 @@ function remainingTimes(held: HeldLease, ttlMs: number, elapsedMs: number) {
   return { expiresInMs, heartbeatMs, holdDeadlineInMs: subtractElapsed(held.holdDeadlineInMs) };
 }
 
-/** Returns the problem details if a plan's limit or a known outage is the reason why too few nodes responded. */
-function shortageDetails({ refusal, isDown }: TooFewNodes): ProblemDetails {
-  return STORE_LIMITS.get(refusal ?? null) ?? (isDown ? KNOWN_OUTAGE : {});
+/** Reports that too few nodes responded, and says so if a plan's limit or a known outage is the reason. */
+function rejectShortage({ kind, refusal, isDown }: TooFewNodes, outcome?: Outcome): ErrorReply {
+  const details = STORE_LIMITS.get(refusal ?? null) ?? (isDown ? KNOWN_OUTAGE : {});
+  const reply = reject(kind, { ...details, ...(outcome && { outcome }) });
+  if (refusal === undefined) return reply;
+  const cause = { dependency: "redis", fault: "refused", storeCode: refusal } as const;
+  return new ErrorReply(reply.problem, new UpstreamError({ ...cause, outcome: "unknown" }));
 }
 
 /** Calls the space's Durable Object with retries. Use this only for calls that are safe to retry. */
@@ -109,7 +114,7 @@ async function acquireAndRespond<KeyFields extends object>(
       // The caller has disconnected, so this response is never read.
       return reject("held", { members: { holder: null, position: 1 }, retryAfterMs: 1 });
     case "too_few_nodes":
-      return reject(result.kind, shortageDetails(result));
+      return rejectShortage(result);
     default:
       return reject(result.kind);
   }
@@ -127,7 +132,7 @@ export const distributedLockRoutes = [
     const { clock } = call.deps;
     const startedMs = clock();
     const renewal = await extendLease(createLockContext(call), name, lease, ttlMs);
-    if (renewal.kind === "too_few_nodes") return reject(renewal.kind, shortageDetails(renewal));
+    if (renewal.kind === "too_few_nodes") return rejectShortage(renewal);
     if (renewal.kind !== "kept") return reject(renewal.kind);
     const { expiresInMs, holdDeadlineInMs } = renewal;
     const waitedMs = Math.max(0, clock() - startedMs);
@@ -146,7 +151,7 @@ export const distributedLockRoutes = [
     const context = createLockContext(call);
     const { space, redisNodes } = context;
     const found = await readState(context, name);
-    if (found.kind === "too_few_nodes") return reject(found.kind, shortageDetails(found));
+    if (found.kind === "too_few_nodes") return rejectShortage(found);
     const { state, holder, fence, expiresInMs, waiting, waiters } = found;
     return json(
       {
@@ -166,8 +171,8 @@ export const distributedLockRoutes = [
     const request = { lock: call.params.name, byKey: call.principal.keyId };
     const forced = await forceRelease(createLockContext(call), request);
     if (forced.kind === "ended") return empty(204);
-    const details = forced.mayBeNewHolder ? POSSIBLE_NEW_HOLDER : shortageDetails(forced);
-    return reject(forced.kind, { ...details, outcome: forced.outcome });
+    if (!forced.mayBeNewHolder) return rejectShortage(forced, forced.outcome);
+    return reject(forced.kind, { ...POSSIBLE_NEW_HOLDER, outcome: forced.outcome });
   }),
   endpoint("GET /{space}/forced", FORCED, async (call) => {
     const { after, limit } = call.query;

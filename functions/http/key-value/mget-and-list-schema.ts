@@ -121,7 +121,7 @@ export function describeKeyFailure(
 ): JsonReply["failedKey"] {
   if (error === undefined) return undefined;
   const { status, code } = knownProblem ?? toProblem(error, deps);
-  return { status, code, error };
+  return { status, code, error: knownProblem?.cause ?? error };
 }
 
 /** The size of an item without its key and value. JSON may write one character of a key as six (`\u0000`). */

@@ -3,7 +3,7 @@
  * The errors of this service's endpoints. Every error passes through here, so that each has a `code`, each failed write
  * has an `outcome`, and none exposes a stack, a command or a value.
  */
-import type { Outcome } from "../../../shared/kernel/errors.ts";
+import type { Outcome, UpstreamError } from "../../../shared/kernel/errors.ts";
 import { isInstanceOf } from "../../../shared/kernel/isolate-wide.ts";
 import type { Deps } from "../../runtime/deps.ts";
 import { isMajorityDown, isMajorityUsedUp, rejectedTokens } from "../../runtime/rejected-tokens.ts";
@@ -27,9 +27,12 @@ export class ErrorReply {
   readonly status: Problem["status"];
   readonly code: string;
   readonly headers: Problem["headers"];
+  /** The store's error, for the alert, if the handler did not throw it. */
+  readonly cause: UpstreamError | undefined;
 
-  constructor(problem: Problem) {
+  constructor(problem: Problem, cause?: UpstreamError) {
     this.problem = problem;
+    this.cause = cause;
     this.status = problem.status;
     this.code = problem.code;
     this.headers = problem.headers;

@@ -89,6 +89,15 @@ async function expectFreed(write: Write): Promise<void> {
   await expectWritable(write);
 }
 
+async function expectAlert(pattern: string): Promise<void> {
+  const alerts = async () => {
+    const response = await fetch(`${running.stack.url}/health/ready`);
+    return Object(await response.json()).alarms;
+  };
+  const detail = expect.stringContaining(pattern);
+  await expect.poll(alerts, SOON).toContainEqual({ cause: "redis_full", detail });
+}
+
 /** For patterns whose own data is too small to fill a database. Returns a function that deletes the values. */
 async function storeOtherData(): Promise<() => Promise<void>> {
   await inTurn(KEYS, (key) => kv.shards.set(key, LARGE));
@@ -129,6 +138,7 @@ describe("a full Redis", () => {
       const write: Write = (options) => space.set("new", 1, options);
       await inTurn(KEYS, (key) => space.set(key, LARGE));
       await fillRedis(write);
+      await expectAlert(id);
       expect(await space.get("k0")).toBe(LARGE);
       const lateRetry = { path: { key: "k1" }, query: { lateRetry: "true" } } as const;
       await dataOf(kv.request(`DELETE /${id}/keys/{key}`, lateRetry));
@@ -267,6 +277,7 @@ describe("a full Redis", () => {
     const held = await dataOf(kv.request(`${LOCK}/acquire`, { path, body }));
     const { lease = "", redisKey = "" } = { ...held };
     await fillRedis(write);
+    await expectAlert("distributed-lock");
     await dataOf(kv.request(`${LOCK}/heartbeat`, { path, body: { lease } }));
     expect(await redis.exists(redisKey)).toBe(1);
     await dataOf(kv.request(`${LOCK}/release`, { path, body: { lease } }));

@@ -3,7 +3,7 @@ import { NoAgreement } from "../../../shared/protocols/quorum-consistency/round-
 import { fullError } from "../../../shared/redis/even-if-full.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { dependencyUnavailable } from "../../http/problems/common-problems.ts";
-import { defineProblems, type ErrorReply } from "../../http/problems/problem.ts";
+import { defineProblems, ErrorReply } from "../../http/problems/problem.ts";
 
 /** Problem responses specific to this pattern. The first four are reasons of `NoAgreement`. */
 export const problem = defineProblems({
@@ -54,7 +54,10 @@ export function explainNoAgreement(error: unknown, { mutates }: EndpointSpec): E
   if (reason === "subrequest_limit") {
     return dependencyUnavailable(subrequestLimitError("redis", outcome));
   }
-  if (reason === "full") return dependencyUnavailable(fullError(outcome));
+  if (reason === "full") {
+    const cause = fullError(outcome);
+    return new ErrorReply(dependencyUnavailable(cause).problem, cause);
+  }
   if (mutates) return problem(reason, { outcome });
   // A read conflicts with nothing, so 409 would be wrong.
   return problem(reason, reason === "contended" ? { status: 503 } : {});
