@@ -4,13 +4,19 @@ import { evaluateAlerts } from "./alerts.ts";
 
 const { config } = depsFor({}, { deadlineMs: 1, waitUntil: () => {} });
 
-describe("timeouts that raise no alert by themselves", () => {
+describe("failures that raise no alert by themselves", () => {
   it.for([
     ["leaderboard", "redis_unavailable", ["redis"], true],
     ["leaderboard", "redis_unavailable", ["node/a", "node/b"], false],
     ["coordinator-ring", "redis_unavailable", ["node/a"], false],
     ["coordinator-ring", "redis_unavailable", ["node/a", "node/b"], true],
     ["distributed-lock", "durable_object_unavailable", ["node/a", "node/b"], true],
+    ["distributed-lock", "too_few_nodes", ["node/a"], false],
+    ["distributed-lock", "too_few_nodes", ["node/a", "node/b"], true],
+    ["quorum-consistency", "deadline", ["redis"], true],
+    ["quorum-consistency", "contended", ["node/a", "node/b"], false],
+    ["coordinator-ring", "no_leader", ["node/a", "node/b"], true],
+    ["coordinator-ring", "too_few_replicas", ["node/a", "node/b"], true],
     ["bloom-sstable", "durable_object_unavailable", ["redis"], false],
   ] as const)(
     "of %s (%s) are confirmed if %s is down: %s",

@@ -94,11 +94,13 @@ export function needsProbe({ isAlarm, forMs }: OngoingFailure): boolean {
 }
 
 const NODE_PATTERNS = new Set(["coordinator-ring", "distributed-lock", "quorum-consistency"]);
+/** Besides an unavailable store, these are how those patterns report nodes that do not respond. */
+const NODE_CAUSES = new Set(["deadline", "no_leader", "too_few_nodes", "too_few_replicas"]);
 const isNode = (name: string) => name.startsWith("node/");
 
 /** Whether the dependency with this name may have caused the failure. */
 export function isSuspect(name: string, { pattern, cause }: OngoingFailure): boolean {
-  if (NODE_PATTERNS.has(pattern) && cause.endsWith("_unavailable")) {
+  if (NODE_PATTERNS.has(pattern) && (cause.endsWith("_unavailable") || NODE_CAUSES.has(cause))) {
     // Without REDIS_NODES, the nodes are in the main database. A lock's Durable Object waits for them.
     return isNode(name) || name === "redis";
   }
