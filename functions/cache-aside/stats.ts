@@ -1,8 +1,8 @@
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import type { PostgresPort } from "../../shared/postgres/port.ts";
 import { metricsTotals } from "../http/metrics/hub-client.ts";
 import type { Deps } from "../runtime/deps.ts";
 import { countPending } from "./outbox.ts";
-import type { CacheStores } from "./stores.ts";
 
 /** The events that the pattern counts in the metrics, under `METRICS_SUBJECT`. */
 export const CACHE_EVENTS = [
@@ -19,7 +19,7 @@ export type CacheEvent = (typeof CACHE_EVENTS)[number];
 export const METRICS_SUBJECT = "cache-aside";
 
 export interface Stats extends Readonly<Record<CacheEvent, number>> {
-  /** Null while Postgres, which holds the outbox, is unavailable. */
+  /** Null if Postgres, which holds the outbox, is unavailable or not configured. */
   readonly outboxPending: number | null;
 }
 
@@ -27,13 +27,10 @@ export interface Stats extends Readonly<Record<CacheEvent, number>> {
  * Reads this deployment's cache statistics. Does not call Redis, because operators need these numbers during a Redis
  * outage.
  */
-export async function readStats(
-  { isolate, config }: Pick<Deps, "isolate" | "config">,
-  stores: CacheStores,
-): Promise<Stats> {
+export async function readStats(deps: Deps, postgres: PostgresPort | null): Promise<Stats> {
   const [totals, outboxPending] = await Promise.all([
-    metricsTotals(isolate, stores),
-    tryCountPending(stores, config.instance),
+    metricsTotals(deps.isolate, deps),
+    postgres && tryCountPending(postgres, deps.config.instance),
   ]);
   const events = totals[METRICS_SUBJECT] ?? {};
   const total = (count: CacheEvent) => events[`event:${count}`] ?? 0;
@@ -48,10 +45,7 @@ export async function readStats(
   };
 }
 
-async function tryCountPending(
-  { postgres }: CacheStores,
-  instance: string,
-): Promise<number | null> {
+async function tryCountPending(postgres: PostgresPort, instance: string): Promise<number | null> {
   try {
     return await countPending(postgres, instance);
   } catch (error) {

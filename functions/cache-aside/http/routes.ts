@@ -15,6 +15,7 @@ import { empty, json, jsonText } from "../../http/reply.ts";
 import { buildOpAsync } from "../../http/request/idempotency-key.ts";
 import { isUnchanged, parsePrecondition } from "../../http/request/precondition.ts";
 import { withReplyMemory } from "../../http/request/reply-memory.ts";
+import { getPostgres } from "../../runtime/postgres.ts";
 import type { TenantSource } from "../../runtime/tenant-source.ts";
 import type { CacheEntry } from "../entry.ts";
 import { expectMiss } from "../lookup.ts";
@@ -93,7 +94,8 @@ export const cacheAsideRoutes = withErrorHandler(explainOutdatedTables, [
   }),
   endpoint("GET /stats", STATS, async (call) => {
     const { deps } = call;
-    const stats = await readStats(deps, getCacheStores(deps));
+    const postgres = getPostgres(deps.isolate) && getCacheStores(deps).postgres;
+    const stats = await readStats(deps, postgres);
     const state = deps.isolate.redis?.outage.state() ?? "up";
     return json({ ...stats, breaker: state === "up" ? "closed" : "open" }, 200);
   }),

@@ -269,7 +269,7 @@ export const STATS = {
         databaseQueries: Counter.meta({ description: "Queries that load an item from Postgres" }),
         outboxPending: Counter.nullable().meta({
           description:
-            "Written items whose old value may still be cached, because Redis has not confirmed the removal. Null while Postgres is unavailable",
+            "Written items whose old value may still be cached, because Redis has not confirmed the removal. Null if Postgres is unavailable or not configured",
         }),
         breaker: z.enum(["closed", "open", "half_open"]).meta({
           description:

@@ -1,7 +1,8 @@
-import { exports } from "cloudflare:workers";
+import { env, exports } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
 import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
 import { JSON_DEPTH_MAX } from "../../http/request/json-depth.ts";
+import { createTestService } from "../../http/test/app-fixture.ts";
 import { INVALIDATE_IDS_MAX } from "../http/schema.ts";
 
 const KEY = inject("apiKey");
@@ -285,5 +286,11 @@ describe("stats over HTTP", () => {
     expect(after.hits + after.misses - before.hits - before.misses).toBeGreaterThanOrEqual(reads);
     expect(after.databaseQueries).toBeGreaterThan(before.databaseQueries);
     expect(after).toMatchObject({ breaker: "closed", outboxPending: expect.any(Number) });
+  });
+
+  it("need no Postgres", async ({ expect }) => {
+    const service = createTestService({ env, key: KEY, bindings: { DATABASE_URL: "" } });
+    const reply = await service.call("/cache-aside/stats");
+    expect(reply.json()).toMatchObject({ hits: expect.any(Number), outboxPending: null });
   });
 });
