@@ -75,7 +75,7 @@ export type CreateSessionResult =
 
 /**
  * Creates a session in one round trip, and returns its cookie. If the user then has more than `SESSIONS_MAX`, the least
- * recently used session ends.
+ * recently renewed session ends.
  */
 export async function createSession(
   context: SessionAccess,

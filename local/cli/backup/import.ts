@@ -49,7 +49,7 @@ const { options, operands } = readCommandLine({
   operands: FILE_OPERAND,
   more: `A key-value line: {"key":"greeting","value":"Hello"}
 Optional: "contentType", "valueBase64" instead of "value", and "expiresAt":"2027-01-31T12:00:00Z".
-To see the format of another pattern, export it. Of two lines for one key or member, the last wins.
+To see the format of another pattern, export it. Of two lines for one key or member, the last unexpired one wins.
 
 A CSV file is separated by commas, semicolons or tabs, and columns other than the two are ignored.
 Scores can use the digits of any script, but no thousands separators. They are never rounded, so

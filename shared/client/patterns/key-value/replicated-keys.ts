@@ -26,8 +26,8 @@ export interface ReplicatedKeys<Stored = unknown, ReadOptions = object>
 
 export interface CoordinatorRingApi {
   /**
-   * Replicated keys that survive the loss of a database (coordinator-ring). A provider's own failover can still lose
-   * a recent write, so keep money and stock in `kv.store` or Postgres.
+   * Replicated keys that survive the loss of a database, if `REDIS_NODES` gives each node its own (coordinator-ring).
+   * A provider's own failover can still lose a recent write, so keep money and stock in `kv.store` or Postgres.
    *
    * A deleted key occupies memory for up to 12 minutes, or a day longer if it was written with `held`. An expired key
    * stays for an additional tenth of its TTL, at most a day. Neither is removed while one of its nodes is down.
@@ -37,8 +37,9 @@ export interface CoordinatorRingApi {
 
 export interface QuorumConsistencyApi {
   /**
-   * Replicated keys that stay available, with no failover pause, when a database is lost (quorum-consistency). A
-   * provider's own failover can still lose a recent write, so keep money and stock in `kv.store` or Postgres.
+   * Replicated keys that stay available, with no failover pause, when a database is lost, if `REDIS_NODES` gives each
+   * node its own (quorum-consistency). A provider's own failover can still lose a recent write, so keep money and stock
+   * in `kv.store` or Postgres.
    */
   readonly quorum: ReplicatedKeys;
 }
