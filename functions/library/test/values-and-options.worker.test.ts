@@ -111,6 +111,13 @@ describe("an unknown option", () => {
     expect([logged(`set has no option ${name}`), logged(name)]).toEqual([1, 3]);
   });
 
+  it("is rejected by increment, which does not log that it is ignored", async ({ expect }) => {
+    const name = newName();
+    const options: object = { [name]: 1 };
+    await expect(store.increment("n", options)).rejects.toThrow(name);
+    expect(logged(name)).toBe(0);
+  });
+
   it("is logged by the middlewares and by `patterns`", ({ expect }) => {
     const name = newName();
     const options: object = { [name]: 1 };

@@ -30,17 +30,29 @@ export function checkOptions(
   knownOptions: readonly string[],
   isMissingInOperation?: (name: string) => boolean,
 ): void {
+  for (const name of rejectForeignOptions(method, options, knownOptions, isMissingInOperation))
+    warnOnce(`${method} has no option ${name}, so it is ignored.`);
+}
+
+/** Like `checkOptions`, but returns the other unknown options instead of logging them. @throws KvError */
+export function rejectForeignOptions(
+  method: string,
+  options: object | undefined,
+  knownOptions: readonly string[],
+  isMissingInOperation?: (name: string) => boolean,
+): readonly string[] {
   if (options && typeof options !== "object") {
     const message = `${method} takes its options as an object, not a ${typeof options}.`;
     // Throw if the method has a TTL, because other stores take a TTL or an amount in this position. For other methods
     // only warn, because the value may be the index that `keys.map(store.get)` passes.
     if (knownOptions.includes("ttlMs")) throw badOption(message);
     warnOnce(`${message} The argument is ignored.`);
-    return;
+    return [];
   }
   const values = asRecord(options);
   const isWrite = knownOptions.includes("idempotencyKey") || knownOptions.includes("ttlMs");
   if (isWrite) rejectConditions(method, options, knownOptions);
+  const unknown: string[] = [];
   for (const name of Object.keys(values)) {
     if (knownOptions.includes(name) || COMMON_OPTIONS.includes(name)) continue;
     if (values[name] === undefined || values[name] === false) continue;
@@ -64,8 +76,9 @@ export function checkOptions(
     if (/^keepttl$/i.test(name) && knownOptions.includes("ifAbsent")) {
       throw badOption(`${message}. Use update with keepTtl.`);
     }
-    warnOnce(`${message}, so it is ignored.`);
+    unknown.push(name);
   }
+  return unknown;
 }
 
 /** Rejects `ifUnchanged`, even if undefined, and `checks`, in a write that would ignore them. @throws KvError */
