@@ -4,6 +4,17 @@ import { evaluateAlerts } from "./alerts.ts";
 
 const { config } = depsFor({}, { deadlineMs: 1, waitUntil: () => {} });
 
+function confirmedCauses(
+  failure: { pattern: string; cause: string },
+  down: readonly string[],
+  settings: typeof config,
+) {
+  const failing = [{ ...failure, forMs: 30_000, isAlarm: false }];
+  const findings = { failing, stopped: [], isEmptied: false, withDeadLetters: [] };
+  const dependencies = down.map((name) => ({ name, state: "down", latencyMs: null }) as const);
+  return evaluateAlerts(settings, findings, dependencies).map((alert) => alert.cause);
+}
+
 describe("failures that raise no alert by themselves", () => {
   it.for([
     ["leaderboard", "redis_unavailable", ["redis"], true],
@@ -11,20 +22,37 @@ describe("failures that raise no alert by themselves", () => {
     ["coordinator-ring", "redis_unavailable", ["node/a"], false],
     ["coordinator-ring", "redis_unavailable", ["node/a", "node/b"], true],
     ["distributed-lock", "durable_object_unavailable", ["node/a", "node/b"], true],
-    ["distributed-lock", "too_few_nodes", ["node/a"], false],
-    ["distributed-lock", "too_few_nodes", ["node/a", "node/b"], true],
-    ["quorum-consistency", "deadline", ["redis"], true],
-    ["quorum-consistency", "contended", ["node/a", "node/b"], false],
-    ["coordinator-ring", "no_leader", ["node/a", "node/b"], true],
-    ["coordinator-ring", "too_few_replicas", ["node/a", "node/b"], true],
+    ["cache-aside", "invalidation_pending", ["redis"], true],
+    ["cache-aside", "invalidation_pending", ["postgres"], false],
     ["bloom-sstable", "durable_object_unavailable", ["redis"], false],
   ] as const)(
     "of %s (%s) are confirmed if %s is down: %s",
     ([pattern, cause, down, fires], { expect }) => {
-      const failing = [{ pattern, cause, forMs: 30_000, isAlarm: false }];
-      const findings = { failing, stopped: [], isEmptied: false, withDeadLetters: [] };
-      const dependencies = down.map((name) => ({ name, state: "down", latencyMs: null }) as const);
-      const causes = evaluateAlerts(config, findings, dependencies).map((alert) => alert.cause);
+      const causes = confirmedCauses({ pattern, cause }, down, config);
+      expect(causes).toEqual(fires ? [cause] : []);
+    },
+  );
+});
+
+describe("an error about missing nodes", () => {
+  const redisNodes = ["a", "b", "c"].map((id) => ({
+    id,
+    url: "",
+    token: "",
+    role: "voter" as const,
+  }));
+  it.for([
+    ["distributed-lock", "too_few_nodes", ["node/a"], redisNodes, false],
+    ["distributed-lock", "too_few_nodes", ["node/a", "node/b"], redisNodes, true],
+    ["coordinator-ring", "no_leader", ["node/a", "node/b"], redisNodes, true],
+    ["coordinator-ring", "too_few_replicas", ["node/a", "node/b"], redisNodes, true],
+    ["quorum-consistency", "contended", ["node/a", "node/b"], redisNodes, false],
+    ["quorum-consistency", "deadline", ["redis"], redisNodes, false],
+    ["quorum-consistency", "deadline", ["redis"], null, true],
+  ] as const)(
+    "of %s (%s) is confirmed only by its nodes' databases: %s",
+    ([pattern, cause, down, nodes, fires], { expect }) => {
+      const causes = confirmedCauses({ pattern, cause }, down, { ...config, redisNodes: nodes });
       expect(causes).toEqual(fires ? [cause] : []);
     },
   );

@@ -41,7 +41,7 @@ export function evaluateAlerts(
   const { failing = [], stopped = [], isEmptied = false, withDeadLetters = [] } = findings ?? {};
   const isConfirmed = (failure: OngoingFailure) => {
     const down = dependencies.filter(
-      ({ name, state }) => state === "down" && isSuspect(name, failure),
+      ({ name, state }) => state === "down" && isSuspect(name, failure, config),
     );
     // The patterns with nodes tolerate the loss of one.
     return needsProbe(failure) && (down.length > 1 || down.some(({ name }) => !isNode(name)));
@@ -99,14 +99,22 @@ const NODE_CAUSES = new Set(["deadline", "no_leader", "too_few_nodes", "too_few_
 const isNode = (name: string) => name.startsWith("node/");
 
 /** Whether the dependency with this name may have caused the failure. */
-export function isSuspect(name: string, { pattern, cause }: OngoingFailure): boolean {
-  if (NODE_PATTERNS.has(pattern) && (cause.endsWith("_unavailable") || NODE_CAUSES.has(cause))) {
+export function isSuspect(
+  name: string,
+  { pattern, cause }: OngoingFailure,
+  { redisNodes }: Config,
+): boolean {
+  if (NODE_PATTERNS.has(pattern) && NODE_CAUSES.has(cause)) {
+    return redisNodes === null ? name === "redis" : isNode(name);
+  }
+  if (NODE_PATTERNS.has(pattern) && cause.endsWith("_unavailable")) {
     // Without REDIS_NODES, the nodes are in the main database. A lock's Durable Object waits for them.
     return isNode(name) || name === "redis";
   }
   if (name.endsWith("/primary")) {
     return pattern === "sharding-replica" && cause === "redis_unavailable";
   }
+  if (cause === "invalidation_pending") return name === "redis";
   return cause === `${name}_unavailable` || cause === `${name}_refused`;
 }
 

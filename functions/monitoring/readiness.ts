@@ -159,7 +159,8 @@ async function probeHubAndPostgres(deps: Deps): Promise<{
     results.push(await queryHub(deps, deps.storesFor(2 * PROBE_TIMEOUT_MS), false));
   const hub = isolate.metricsHub === null ? [] : [await probe("metrics-hub", query)];
   const [hubState] = results;
-  const hasFailed = hubState?.failing.some((failure) => isSuspect("postgres", failure)) ?? false;
+  const hasFailed =
+    hubState?.failing.some((failure) => isSuspect("postgres", failure, deps.config)) ?? false;
   const [watched, probed] = await Promise.all([
     hubState === undefined ? null : runDueProbes(deps, hubState),
     probeStores(deps, (name) => hasFailed && name === "postgres"),

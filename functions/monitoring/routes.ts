@@ -120,7 +120,7 @@ async function metricsText(deps: Deps): Promise<string> {
   const [findings, { states }] = await Promise.all([
     runDueProbes(deps, check),
     probeStores(deps, (name) =>
-      failing.some((failure) => needsProbe(failure) && isSuspect(name, failure)),
+      failing.some((failure) => needsProbe(failure) && isSuspect(name, failure, deps.config)),
     ).then((probed) => inspectRedis(deps, probed)),
   ]);
   const alerts = evaluateAlerts(deps.config, findings, states).map(
