@@ -1,6 +1,8 @@
 import { it } from "vitest";
 import { NoAgreement } from "../../../shared/protocols/quorum-consistency/round-failure.ts";
-import type { EndpointSpec } from "../../http/endpoint.ts";
+import type { Call, EndpointSpec } from "../../http/endpoint.ts";
+import { describeKeyFailure } from "../../http/key-value/mget-and-list-schema.ts";
+import { classifyFailure } from "../../http/metrics/failure-cause.ts";
 import { explainNoAgreement } from "./problems.ts";
 
 it("`contended` is a retryable 409 with its outcome for a write, and a 503 for a read", ({
@@ -13,4 +15,11 @@ it("`contended` is a retryable 409 with its outcome for a write, and a 503 for a
     { code: "contended", status: 409, retryable: true, outcome: "unknown" },
     { code: "contended", status: 503, retryable: true },
   ]);
+});
+
+it("a key of an `mget` that fails on full nodes raises `redis_full`", ({ expect }) => {
+  const error = new NoAgreement("full", "not_applied");
+  const known = explainNoAgreement(error, { mutates: false } as EndpointSpec);
+  const failedKey = describeKeyFailure({} as Call, error, known);
+  expect(failedKey && classifyFailure(failedKey)).toBe("redis_full");
 });
