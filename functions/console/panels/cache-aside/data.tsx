@@ -83,7 +83,7 @@ function Items({ kv, ...routeProps }: Pick<DataProps, "kv"> & { readonly under?:
                 "Misses that waited for another reader's load": coalesced,
                 "Postgres queries for items": databaseQueries,
                 "Changed items whose old value may still be cached": outboxPending ?? (
-                  <b class="bad">Postgres is unavailable.</b>
+                  <b class="bad">Postgres is unavailable or not configured.</b>
                 ),
                 Redis: breaker !== "closed" && (
                   <b class="bad">is unavailable. Reads go to Postgres, and writes fail.</b>
