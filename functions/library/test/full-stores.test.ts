@@ -96,6 +96,9 @@ async function expectAlert(pattern: string): Promise<void> {
   };
   const detail = expect.stringContaining(pattern);
   await expect.poll(alerts, SOON).toContainEqual({ cause: "redis_full", detail });
+  await expect
+    .poll(running.output, SOON)
+    .toMatch(new RegExp(`"operation":"${pattern}\\..*"storeCode":"OOM"`));
 }
 
 /** For patterns whose own data is too small to fill a database. Returns a function that deletes the values. */
