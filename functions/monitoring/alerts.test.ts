@@ -42,16 +42,16 @@ describe("an error about missing nodes", () => {
     role: "voter" as const,
   }));
   it.for([
-    ["distributed-lock", "too_few_nodes", ["node/a"], redisNodes, false],
-    ["distributed-lock", "too_few_nodes", ["node/a", "node/b"], redisNodes, true],
-    ["coordinator-ring", "no_leader", ["node/a", "node/b"], redisNodes, true],
-    ["coordinator-ring", "too_few_replicas", ["node/a", "node/b"], redisNodes, true],
-    ["quorum-consistency", "contended", ["node/a", "node/b"], redisNodes, false],
-    ["quorum-consistency", "deadline", ["redis"], redisNodes, false],
-    ["quorum-consistency", "deadline", ["redis"], null, true],
+    ["distributed-lock", "too_few_nodes", ["node/a"], false, redisNodes],
+    ["distributed-lock", "too_few_nodes", ["node/a", "node/b"], true, redisNodes],
+    ["coordinator-ring", "no_leader", ["node/a", "node/b"], true, redisNodes],
+    ["coordinator-ring", "too_few_replicas", ["node/a", "node/b"], true, redisNodes],
+    ["quorum-consistency", "contended", ["node/a", "node/b"], false, redisNodes],
+    ["quorum-consistency", "deadline", ["redis"], false, redisNodes],
+    ["quorum-consistency", "deadline", ["redis"], true, null],
   ] as const)(
-    "of %s (%s) is confirmed only by its nodes' databases: %s",
-    ([pattern, cause, down, nodes, fires], { expect }) => {
+    "of %s (%s) is confirmed if %s is down: %s",
+    ([pattern, cause, down, fires, nodes], { expect }) => {
       const causes = confirmedCauses({ pattern, cause }, down, { ...config, redisNodes: nodes });
       expect(causes).toEqual(fires ? [cause] : []);
     },
