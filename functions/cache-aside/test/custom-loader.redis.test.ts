@@ -1,6 +1,7 @@
 import { beforeAll, describe, it } from "vitest";
 import { countCommands, countRoundTrips } from "../../../local/testing/stores/store-costs.ts";
 import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
+import { sleep } from "../../../shared/kernel/time.ts";
 import { dataKey } from "../redis/keys.ts";
 import { createWholeWorker, READER } from "./whole-worker.ts";
 
@@ -43,6 +44,7 @@ describe("a value that callers load", () => {
 
   it("is not stored when its load took longer than its TTL", async ({ expect }) => {
     const grant = await grantOf("c");
+    await sleep(5);
     await put("c", `grant=${grant}&ttlMs=1`, '{"value":"old"}');
     expect(JSON.parse((await get("c")).text)).toEqual({ grant: expect.any(String) });
   });
