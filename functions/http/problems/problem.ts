@@ -27,7 +27,7 @@ export class ErrorReply {
   readonly status: Problem["status"];
   readonly code: string;
   readonly headers: Problem["headers"];
-  /** The store's error, for the alert, if the handler did not throw it. */
+  /** The store's error, for the alert and the log, if the handler did not throw it. */
   readonly cause: UpstreamError | undefined;
 
   constructor(problem: Problem, cause?: UpstreamError) {
