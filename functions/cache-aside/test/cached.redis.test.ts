@@ -6,6 +6,7 @@
 import { beforeAll, beforeEach, describe, it, vi } from "vitest";
 import { countCommands, countRoundTrips } from "../../../local/testing/stores/store-costs.ts";
 import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
+import { sleep } from "../../../shared/kernel/time.ts";
 import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import { type PatternsOptions, patternsOf } from "../../library/patterns-of.ts";
 import { cacheAside } from "../index.ts";
@@ -180,6 +181,8 @@ describe("maxStaleMs", () => {
 
   it.for([0, 600_000])("expires with the TTL of its load: %i", async (maxStaleMs, { expect }) => {
     const long = { maxStaleMs: 600_000, ttlMs: 600_000 };
+    // The wall clock is 30 s ahead, so more than 30 s of the TTL remain only once the store's clock has moved on.
+    await sleep(5);
     await cold().cached(id, () => undefined, { ttlMs: 60_000, maxStaleMs });
     await cold().cached(id, () => "new", long);
     await forgetElsewhere();
