@@ -20,6 +20,12 @@ async function damageBucket(app: Deployment): Promise<void> {
   await app.deploy();
 }
 
+/** Whether a compaction is due or running, by the thresholds that `DEFAULT_SIZES` sets for levels 0 and 1. */
+async function isCompacting(app: Deployment): Promise<boolean> {
+  const { levels } = await app.json("kv GET /bloom-sstable/stores/carts/stats");
+  return levels[0].tables >= 4 || levels[1].bytes >= 16 * 1_024 * 1_024;
+}
+
 const DAMAGES = [
   {
     place: "a table",
@@ -118,8 +124,12 @@ rehearse("recovery.md", "Damaged tables", (page) => {
       });
       await carts.batch(keys.slice(at, at + 10).map(put));
     }
-    // Tables are verified in the order of their IDs.
-    await damageCell(app, { table: "table_chunks", column: "bytes", order: "table_id DESC, id" });
+    // A compaction that has already copied a block would remove its damage along with the table.
+    await app.run(FLUSH);
+    await expect.poll(() => isCompacting(app)).toBe(false);
+    // Tables are verified in the order of their IDs. Replaced ones may not have been deleted yet.
+    const order = "table_id NOT IN (SELECT table_id FROM manifest), table_id DESC, id";
+    await damageCell(app, { table: "table_chunks", column: "bytes", order });
 
     const pages = await verify(app);
     expect([pages[0], pages.at(-1)]).toEqual([0, 1]);
