@@ -4,6 +4,7 @@ import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { toHono } from "../../http/hono-routes.ts";
 import { createMountableApp } from "../../http/mountable-routes.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
+import { depsFor } from "../../runtime/deps.ts";
 import type { LockServerStub } from "../lock-calls.ts";
 import { distributedLockRoutes } from "./routes.ts";
 
@@ -29,7 +30,9 @@ function serviceOver(object: Partial<LockServerStub>, settings: object = ENV) {
     const reply = await send(...args);
     return { status: reply.status, body: (await reply.json()) as Record<string, unknown> };
   };
-  return { ask: send, call, works };
+  const takeMetrics = () =>
+    JSON.stringify(depsFor(env, { deadlineMs: 1, waitUntil() {} }).isolate.metrics.drain());
+  return { ask: send, call, works, takeMetrics };
 }
 
 describe("an unusable setting", () => {
@@ -96,6 +99,17 @@ describe("too few nodes", () => {
       const detail = expect.stringContaining("Upgrade the plan in the Upstash console");
       expect(result.body).toMatchObject({ code: "too_few_nodes", retryable: false, detail });
     }
+  });
+
+  it("count toward the alert as `redis_refused` when the databases' quota is exhausted", async ({
+    expect,
+  }) => {
+    const { call, takeMetrics } = serviceOver({
+      state: async () => ({ kind: "too_few_nodes", refusal: "MAX_REQUESTS", ...EFFORT }),
+    });
+    takeMetrics();
+    await call("GET", "/s/locks/a");
+    expect(takeMetrics()).toContain("failure:redis_refused");
   });
 });
 
