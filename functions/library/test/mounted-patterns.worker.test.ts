@@ -98,6 +98,23 @@ it.for<[string, () => App, string[], string?]>([
   expect(await senders(createWorker(), prefix)).toEqual(expected);
 });
 
+it("directs a caller of `kv.request` to the method, which can send", async () => {
+  const [kv, store] = [patterns(bindings, { deadlineMs: 50_000 }), crypto.randomUUID()];
+  const operations = [{ put: { key: "row", value: 1 } }];
+  const send = [{ topic: store, payload: 1 }];
+  const { error } = await kv.request("POST /bloom-sstable/stores/{store}/batch", {
+    path: { store },
+    body: { operations, send },
+  });
+  expect(error).toMatchObject({
+    code: "missing_scope",
+    detail: expect.stringMatching(/`kv\.request`.*`batch` method/),
+  });
+  expect(await kv.store(store).get("row")).toBeNull();
+  await kv.store(store).batch(operations, { send });
+  expect(await kv.store(store).get("row")).toBe(1);
+});
+
 it("decides the same before and after another request has mounted the topics", async () => {
   const early = storeApp();
   expect(await senders(early)).toEqual(CLOSED);
