@@ -29,8 +29,10 @@ async function switchByName(page: Page, tenant: string): Promise<void> {
   await page.getByText(`, tenant ${tenant}`).waitFor();
 }
 
+const topicsOf = (page: Page) => page.getByRole("region", { name: "Topics", exact: true });
+
 async function listTopics(page: Page): Promise<string[]> {
-  const list = page.getByRole("region", { name: "Topics", exact: true });
+  const list = topicsOf(page);
   await list.getByRole("status").waitFor();
   return await list.locator("li b").allTextContents();
 }
@@ -76,7 +78,7 @@ describe("tenants in the console", { tags: "browser" }, () => {
     expect(await first.getByRole("dialog").innerText()).toContain("Tenant: org:a");
     await checkLayout(first, "tenant-deletion");
     await first.getByRole("dialog").getByRole("button", { name: "Delete drafts" }).click();
-    await first.getByText("None.").waitFor();
+    await topicsOf(first).getByText("None.").waitFor();
     await expect(drafts("org:a").stats()).rejects.toMatchObject({ code: "no_such_topic" });
 
     await second.reload();
