@@ -3,9 +3,18 @@
  * The option `tenant` of the session and rate-limiting middleware. It is a function, so that a failed lookup can be
  * told from an absent option.
  */
+import type { Context } from "hono";
 import { asRecord } from "../../shared/kernel/as-record.ts";
+import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import { warnOnce } from "../../shared/kernel/warnings.ts";
+
+/**
+ * The tenant of the innermost `session()` with the option `tenant` that is serving a request, or null if its lookup has
+ * found none. Whatever runs behind it on the same Hono context inherits that tenant.
+ */
+export const checkedTenants: WeakMap<Context, string | null | undefined> =
+  /* @__PURE__ */ isolateWide("checked-tenants@1", () => new WeakMap());
 
 /** Why a request whose lookup has failed gets 400 `bad_name`. */
 export const NO_TENANT_REASON: string = `This request belongs to no known tenant. A tenant's name ${PLAIN_NAME_RULE}`;
