@@ -50,8 +50,6 @@ function isPacked(path: string, files: readonly SourceFile[]): boolean {
 }
 
 const INDEX = "docs/README.md";
-/** `deploying.md` only redirects the readers of older releases' messages. */
-const UNLISTED = [INDEX, "docs/deploying.md"];
 
 const INSTALL = { path: "docs/getting-started.md", heading: "install" };
 /** Commands that download the package by its name, in any project, or in CI without a prompt. */
@@ -108,7 +106,7 @@ const RULES: readonly Rule[] = [
       const listed = files.filter(({ path }) => path === INDEX).flatMap(findLinks);
       return files
         .map(({ path }) => path)
-        .filter((path) => /^docs\/(?!api\/).*\.md$/.test(path) && !UNLISTED.includes(path))
+        .filter((path) => /^docs\/(?!api\/).*\.md$/.test(path) && path !== INDEX)
         .filter((path) => !listed.some((link) => link.path === path));
     },
     example: [{ path: "docs/guides/x.md", text: "# x" }],

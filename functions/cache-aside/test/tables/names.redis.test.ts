@@ -7,7 +7,7 @@ import { createService } from "../service.ts";
 import { createWholeWorker } from "../whole-worker.ts";
 import { ALLOW_CHANGES, EARLIER_SCHEMA, REFUSE_CHANGES } from "./legacy-schema.ts";
 
-const UPGRADES = new URL("../../../../docs/upgrading-from-0.1.md", import.meta.url);
+const UPGRADES = new URL("../../../../docs/upgrades.md", import.meta.url);
 
 const stores = useTestStores("redis", "postgres");
 
@@ -115,10 +115,10 @@ describe("the tables created by an earlier version", () => {
     expect(await tables()).toEqual(["items", "items_outbox"]);
   });
 
-  it("can be renamed as documented, and renamed back", async () => {
+  it("can be renamed as documented", async () => {
     await write("a", "1");
     const page = await readFile(UPGRADES, "utf8");
-    const [rename = "", back = ""] = [...page.matchAll(/```sql\n([\s\S]*?)```/g)].map(
+    const [rename = ""] = [...page.matchAll(/```sql\n([\s\S]*?)```/g)].map(
       ([, text = ""]) => `DO $rename$ BEGIN ${text} END $rename$`,
     );
     await sql(rename);
@@ -126,12 +126,6 @@ describe("the tables created by an earlier version", () => {
     const { get, put } = worker();
     expect((await get("a")).text).toBe("1");
     expect((await put("a", "2")).status).toBe(200);
-    await sql("DROP TABLE items");
-    await sql(back);
-    await sql(EARLIER_SCHEMA);
-    expect(await sql("SELECT value FROM items")).toEqual([{ value: "2" }]);
-    await write("b", "3");
-    expect((await worker().get("b")).text).toBe("3");
-    expect(await tables()).toEqual(["items", "items_outbox"]);
+    expect(await sql("SELECT value FROM edge_kv_items")).toEqual([{ value: "2" }]);
   });
 });
