@@ -3,6 +3,7 @@
  * Probes dependencies for reachability.
  */
 
+import type { SettingError } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after } from "../../shared/kernel/time.ts";
@@ -26,6 +27,8 @@ export interface DependencyState {
   readonly latencyMs: number | null;
   /** A readable explanation of why the dependency is not up. */
   readonly detail?: string;
+  /** With `not_configured`: the setting that is not set. */
+  readonly missingSetting?: string;
 }
 
 /** Timeout of one probe. */
@@ -71,10 +74,10 @@ export function probeCoordinators({ isolate, traffic, clock }: Deps): Promise<De
 export function listUnconfigured({ isolate }: Deps): DependencyState[] {
   const { faults } = isolate.config;
   return [
-    isolate.redis === null ? notConfigured("redis", faults.redis?.sentence) : null,
-    faults.redisNodes === null ? null : notConfigured("node/*", faults.redisNodes.sentence),
-    faults.redisShards === null ? null : notConfigured("shard/*", faults.redisShards.sentence),
-    getPostgres(isolate) === null ? notConfigured("postgres", faults.postgres?.sentence) : null,
+    isolate.redis === null ? misconfigured("redis", faults.redis) : null,
+    faults.redisNodes === null ? null : misconfigured("node/*", faults.redisNodes),
+    faults.redisShards === null ? null : misconfigured("shard/*", faults.redisShards),
+    getPostgres(isolate) === null ? misconfigured("postgres", faults.postgres) : null,
     isolate.metricsHub === null ? notConfigured("metrics-hub", HUB_NOT_BOUND_MESSAGE) : null,
     ...COORDINATORS.map(({ name, of }) =>
       isolate.objects(of) === null ? notConfigured(name, notBound(of).message) : null,
@@ -150,4 +153,9 @@ function elapsedMs(startedAtMs: number): number {
 function notConfigured(name: string, detail: string | undefined): DependencyState {
   const details = detail === undefined ? {} : { detail };
   return { name, state: "not_configured", latencyMs: null, ...details };
+}
+
+function misconfigured(name: string, fault: SettingError | null): DependencyState {
+  const state = notConfigured(name, fault?.sentence);
+  return fault?.kind === "unset" ? { ...state, missingSetting: fault.name } : state;
 }

@@ -51,6 +51,10 @@ const ReadinessSchema = z.object({
           "Null if it was not measured. Postgres is probed only in the 5 minutes after it has failed a request, and otherwise shown as `up`",
       }),
       detail: z.string().optional(),
+      missingSetting: z
+        .string()
+        .optional()
+        .meta({ description: "With `not_configured`: the setting that is not set" }),
     }),
   ),
   version: z.string().meta({ description: "The version of edge-kv-patterns that is running" }),

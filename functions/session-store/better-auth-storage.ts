@@ -26,8 +26,6 @@ export interface SecondaryStorage {
  */
 const TTL_S_MAX = 366 * 24 * 60 * 60;
 
-/** The errors of a Durable Object or a service that is too old to have `increment`. */
-const UNSUPPORTED_ERROR_CODES = ["outdated_object", "no_such_endpoint"];
 /**
  * Maximum number of `increment` attempts. A second attempt is needed after an expired `Counter` has been deleted from
  * the key.
@@ -84,8 +82,7 @@ export function secondaryStorage(values: Storage, clock: Clock = PLATFORM.clock)
         try {
           return await values.increment(name, { ttlMs });
         } catch (error) {
-          const { code, outcome } = asRecord(error);
-          if (UNSUPPORTED_ERROR_CODES.includes(String(code)) && outcome !== "unknown") break;
+          const { code } = asRecord(error);
           if (code !== "not_a_number") throw error;
         }
         // A `Counter` keeps its format until its window ends, because Workers of an earlier version may still share it.

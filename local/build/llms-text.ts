@@ -21,7 +21,7 @@ const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly stri
     "patterns/line-streams/methods.ts",
     "methods/outgoing-message.ts",
     "patterns/line-streams/topic-group.ts",
-    "patterns/line-streams/manage-topic.ts",
+    "patterns/line-streams/list-messages.ts",
     "patterns/line-streams/topic-definition.ts",
     "patterns/line-streams/consume.ts",
     "patterns/line-streams/message-source.ts",

@@ -6,7 +6,6 @@
 import { buildClient, type Client, type ClientOptions } from "./client.ts";
 
 export type { Client, ClientOptions } from "./client.ts";
-export type { ClientLockWish } from "./patterns/distributed-lock/with-lock.ts";
 export type { Work } from "./patterns/line-streams/poll-loop.ts";
 export * from "./patterns/public-exports.ts";
 export type { Fetch } from "./platform/abortable.ts";

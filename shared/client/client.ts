@@ -8,17 +8,9 @@ import { warnOnce } from "../kernel/warnings.ts";
 import { call } from "./call/call.ts";
 import type { TypedCall } from "./call/call-types.ts";
 import { DEADLINE_MS } from "./limits.ts";
-import { dispatcher, requester } from "./methods/invoke.ts";
-import { roundDurations } from "./methods/options.ts";
+import { requester } from "./methods/invoke.ts";
 import { checkOptions } from "./methods/unknown-options.ts";
 import { createKv, type Kv } from "./patterns/create-kv.ts";
-import {
-  type ClientLockOptions,
-  type HeldLock,
-  withLock,
-} from "./patterns/distributed-lock/with-lock.ts";
-import { type ConsumeOptions, consume } from "./patterns/line-streams/consume.ts";
-import type { Work } from "./patterns/line-streams/poll-loop.ts";
 import type { Fetch } from "./platform/abortable.ts";
 import type { newHeartbeatThread } from "./platform/heartbeat-thread.ts";
 import { clock, fetch as globalFetch, keepAlive, random, runtime } from "./platform/platform.ts";
@@ -46,21 +38,6 @@ export interface ClientOptions {
 export interface Client extends Kv {
   /** Calls any HTTP operation of the service, and returns its `data` or its `error` instead of throwing. */
   readonly request: TypedCall;
-  /**
-   * Like `lock`, but `params.signal` also aborts the signal of the work, and an outage of the service never ends the wait.
-   *
-   * @deprecated Use `lock(name, work, options)`. To cancel work that has started, pass it your own signal too.
-   */
-  withLock<Result>(
-    params: ClientLockOptions,
-    work: (held: HeldLock) => Promise<Result>,
-  ): Promise<Result>;
-  /**
-   * Processes the messages of a consumer group until `params.signal` is aborted.
-   *
-   * @deprecated Use `topic(name).group(name).consume(work, options)`, which takes the same options.
-   */
-  consume(params: ConsumeOptions, work: Work): Promise<void>;
 }
 
 /** @throws Error if the URL, the key or the tenant is malformed */
@@ -88,17 +65,7 @@ export function buildClient(
     heartbeatThread,
   };
   const request = requester((route, input) => call(service, route, input));
-  return {
-    ...createKv(service),
-    request,
-    withLock: (params, work) => withLock(service, params, work),
-    consume: (params, work) =>
-      consume(
-        { ...service, request: requester(dispatcher(service)) },
-        roundDurations(params),
-        work,
-      ),
-  };
+  return { ...createKv(service), request };
 }
 
 function parseTenant(options: ClientOptions): { readonly tenant?: string } {

@@ -23,7 +23,7 @@ describe("a client", () => {
       return Response.json({ code: "deadlock", retryable: false }, { status: 409 });
     };
     const kv = createClient({ url: "http://x", key: "k", fetch });
-    await expect(kv.withLock({ space: "s", name: "a" }, async () => {})).rejects.toThrow();
+    await expect(kv.lock("a", async () => {})).rejects.toThrow();
     expect(asked).toMatchObject([{ ttlMs: 10_000 }]);
   });
 

@@ -77,7 +77,6 @@ export interface MalformedSetting extends SettingError {
   readonly kind: "malformed";
 }
 
-/** Do not reword the message: released versions of `export --all` look for it at the start of a problem's `detail`. */
 export function unsetSettingError(name: string): SettingError {
   return { kind: "unset", name, sentence: `${name} is not set.` };
 }

@@ -94,15 +94,6 @@ describe("kvNamespace", () => {
     expect(Math.max(...responseSizes)).toBeLessThan(10_000);
   });
 
-  it("lists metadata through a service that does not know firstLineOf", async ({ expect }) => {
-    const store = storeOverHttp((request) =>
-      exports.default.fetch(new Request(request.url.replace("firstLineOf", "unknown"), request)),
-    );
-    const namespace = kvNamespace(store);
-    await namespace.put("a", "1", { metadata: "b" });
-    expect((await namespace.list()).keys).toEqual([{ name: "a", metadata: "b" }]);
-  });
-
   it("shares its keys with the store's own methods", async ({ expect }) => {
     const store = patterns(env).store<{ theme: string }>(newName());
     const namespace: KVNamespace = kvNamespace(store);

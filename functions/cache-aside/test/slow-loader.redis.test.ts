@@ -27,7 +27,7 @@ const app = createApp((...request) =>
   Object.defineProperty(depsFor(...request), "redis", { value: ticking }),
 );
 
-type Fault = "lose request" | "lose response" | "older service" | undefined;
+type Fault = "lose request" | "lose response" | undefined;
 
 let id: string;
 let loads: number;
@@ -61,9 +61,7 @@ function caller(faultOf: (method: string, nth: number) => Fault = () => undefine
     const item = { instance: env.INSTANCE, tenant: "test", id, kind: "loaded" } as const;
     await ageLease(port, item, Math.round(performance.now() - agedAtMs));
     agedAtMs = performance.now();
-    const isOlder = fault === "older service";
-    const to = isOlder ? url.replace(/token=|loadMs=|heartbeat/, "unknown-$&") : url;
-    const response = await app.request(to, init, env, { waitUntil() {} } as never);
+    const response = await app.request(url, init, env, { waitUntil() {} } as never);
     if (fault === "lose response") throw new TypeError("Network connection lost.");
     return response;
   };
@@ -199,12 +197,6 @@ describe("a slow loader", () => {
     expect(await run(caller().read(0, { deadlineMs: 5_000 }))).toBe(2);
     stop.abort(new Error("left"));
     await expect(run(stopped)).rejects.toThrow("left");
-  });
-
-  it("is cached by a service that has no heartbeats", async ({ expect }) => {
-    const older = caller(() => "older service");
-    expect([await run(older.read(40_000)), await run(older.read(0))]).toEqual([1, 1]);
-    expect(older.sent).toEqual(["GET", "GET", "POST", "PUT", "PUT", "GET", "GET"]);
   });
 });
 

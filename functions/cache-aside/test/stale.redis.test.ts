@@ -268,11 +268,6 @@ describe("an expired value", () => {
   it("is not returned to a read-only key", async ({ expect }) => {
     expect(await isolate({ key: READING_KEY }).read(() => "new")).toBe("new");
   });
-
-  it("is replaced by an ordinary load if the service is older", async ({ expect }) => {
-    const { read } = isolate({ rewrite: async (url) => url.replace("staleWhile", "unknown") });
-    expect([await read(() => "new"), await read(failing())]).toEqual(["new", "new"]);
-  });
 });
 
 describe("staleWhileRevalidateMs", () => {

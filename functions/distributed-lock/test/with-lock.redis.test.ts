@@ -19,7 +19,10 @@ afterAll(() => workers?.stop());
 const ENDS_WITHIN_MS = 50_000;
 /** A lease is rightly lost when the machine stalls for most of it, so a short one would test the machine. */
 const TTL_MS = 10_000;
-const HELPER = new URL("../with-lock.ts", import.meta.url).href;
+const HELPER = new URL(
+  "../../../shared/client/patterns/distributed-lock/with-lock.ts",
+  import.meta.url,
+).href;
 
 /**
  * Runs a program to completion in a dedicated Node.js process. The program can use `withLock`, `service`,

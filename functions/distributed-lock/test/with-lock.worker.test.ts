@@ -1,6 +1,13 @@
 import { exports } from "cloudflare:workers";
 import { describe, inject, it, vi } from "vitest";
-import { LockLost, LockRefused, type LockService, withLock } from "../with-lock.ts";
+import {
+  LockLost,
+  LockRefused,
+} from "../../../shared/client/patterns/distributed-lock/lock-errors.ts";
+import {
+  type LockService,
+  withLock,
+} from "../../../shared/client/patterns/distributed-lock/with-lock.ts";
 
 const service: LockService = {
   url: "http://x",

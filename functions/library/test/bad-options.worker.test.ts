@@ -53,9 +53,6 @@ it.for([Number.NaN, Number.POSITIVE_INFINITY, -1e12])(
     const input = { path: { key: "watched:a" }, query: { waitMs } };
     const { error } = await client.request("GET /coordinator-ring/keys/{key}/watch", input);
     expect(error?.code).toBe("bad_query");
-    await expect(
-      client.withLock({ space: "s", name: "a", waitMs }, async () => {}),
-    ).rejects.toMatchObject({ code: "bad_body" });
   },
 );
 

@@ -1,7 +1,7 @@
 import { env } from "cloudflare:workers";
-import { describe, expectTypeOf, it } from "vitest";
+import { describe, it } from "vitest";
 import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
-import type { ClearResult, Kv, Store } from "../index.ts";
+import type { Store } from "../index.ts";
 import { all, newName, TRANSPORTS } from "./transports.ts";
 
 async function fill(store: Store, prefix: string, count: number): Promise<void> {
@@ -82,10 +82,4 @@ describe("clear in a Worker", () => {
     const last = await storeIn(name, withSubrequests(4)).clear({ prefix: "k" });
     expect(last).toEqual({ deleted: 1_001, cursor: null });
   });
-});
-
-it("a hand-written Store needs no clear, although any Store can call it", () => {
-  expectTypeOf<Omit<Store, "clear">>().toExtend<Store>();
-  expectTypeOf<() => Omit<Store, "clear">>().toExtend<() => ReturnType<Kv["store"]>>();
-  expectTypeOf((store: Store) => store.clear()).returns.resolves.toEqualTypeOf<ClearResult>();
 });

@@ -166,6 +166,7 @@ describe("/health/ready", () => {
         state: "not_configured",
         latencyMs: null,
         detail: "UPSTASH_REDIS_REST_URL is not set.",
+        missingSetting: "UPSTASH_REDIS_REST_URL",
       },
       {
         name: "node/*",

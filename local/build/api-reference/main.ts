@@ -86,9 +86,7 @@ for (const name of exportedNames()) {
 }
 for (const [, name = ""] of text.matchAll(INCOMPLETE_METHOD)) {
   if (CALLBACKS.test(name)) continue;
-  app.logger.error(
-    `${name} is shown as optional, or without its parameters. Declare it in an interface whose name ends in Api, and export that from signature-types.ts.`,
-  );
+  app.logger.error(`${name} is shown as optional, or without its parameters.`);
 }
 
 if (options.check) {

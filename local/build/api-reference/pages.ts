@@ -11,7 +11,6 @@ import {
   ReflectionKind as Kind,
   type ProjectReflection,
   type Reflection,
-  ReflectionFlag,
 } from "typedoc";
 import { ROOT } from "../../command-support/install-location.ts";
 import type { EntryPoint } from "../entry-points.ts";
@@ -89,12 +88,9 @@ export const NAMED_ONLY: readonly string[] = [
   "UnknownSecret",
 ];
 
-/** An interface such as `ClearApi`, whose members users call on `kv` or on a store. */
-const isMixin = (name: string) => /^[A-Z]\w*Api$/.test(name);
-
-/** Besides the mixins and `NAMED_ONLY`, only deprecated aliases and the options of the deprecated `withLock` have no entry. */
+/** The exports without an entry. The only member of `RequestApi` is shown as `kv.request`. */
 export const isOmitted = (name: string): boolean =>
-  isMixin(name) || NAMED_ONLY.includes(name) || /Wish$|^(?:With|Client)LockOptions$/.test(name);
+  name === "RequestApi" || NAMED_ONLY.includes(name);
 
 const sourceOf = ({ sources }: DeclarationReflection) => sources?.[0]?.fileName ?? "";
 const isValue = (entry: DeclarationReflection) => !entry.kindOf([Kind.Interface, Kind.TypeAlias]);
@@ -107,18 +103,10 @@ export function arrangePages(project: ProjectReflection, entryPoints: readonly E
   });
   linkCallOptions(declarations);
   linkCachedOptions(declarations);
-  const mixedIn = declarations.flatMap(({ name, children = [] }) =>
-    isMixin(name) ? children : [],
-  );
-  const optionalMethods = mixedIn.filter(({ flags }) => flags.isOptional).map(({ name }) => name);
   const entries = declarations
     .filter(({ name }) => !isOmitted(name))
     .flatMap((entry) => {
       const members = visibleMembers(entry);
-      // These are optional only for the sake of hand-written fakes. Callers need no check.
-      for (const member of members.filter(({ name }) => optionalMethods.includes(name))) {
-        if (member.kindOf(Kind.Method)) member.setFlag(ReflectionFlag.Optional, false);
-      }
       // Each member of `kv` is an entry of its own, on its pattern's page.
       const isKv = entry.name === "Kv";
       if (isKv) addNote(entry, "[The index](../api.md) lists its members by pattern.");

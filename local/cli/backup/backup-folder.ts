@@ -7,7 +7,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod";
-import { parseMissingSetting } from "../../../shared/client/older-services.ts";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
 import type { Manifest } from "../../../shared/tooling.ts";
@@ -123,7 +122,7 @@ const DATABASE_SETTINGS = ["DATABASE_URL", "UPSTASH_REDIS_REST_URL", "REDIS_NODE
  */
 export function missingDatabaseSetting(error: unknown): string | undefined {
   if (!(error instanceof ServiceFailed) || error.code !== "not_configured") return undefined;
-  const name = error.missingSetting ?? parseMissingSetting(error.message);
+  const name = error.missingSetting;
   return DATABASE_SETTINGS.find((setting) => setting === name);
 }
 

@@ -1,7 +1,6 @@
 /** @module Implements `export --all`. The folder has a temporary name until all files are complete. */
 
 import { existsSync } from "node:fs";
-import { mayBeUnsupported, parseMissingSetting } from "../../../shared/client/older-services.ts";
 import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import {
   type BackupOptions,
@@ -151,9 +150,7 @@ async function findTenantsWithUnservedStores(backup: BackupOptions): Promise<str
   if (backup.patterns !== null || servedPatterns(backup).includes("bloom-sstable")) return [];
   const tenants = await listTenants(backup.clientOf(), { with: "stores" }).catch(
     (error: ServiceFailed) => {
-      if (!mayBeUnsupported("tenantsWithStores", error)) {
-        backup.log(`Warning: the Worker could not say whether it has stores. ${error.message}`);
-      }
+      backup.log(`Warning: the Worker could not say whether it has stores. ${error.message}`);
       return [];
     },
   );
@@ -183,9 +180,7 @@ async function isPartlyConfigured(
   if (missing !== "UPSTASH_REDIS_REST_URL") return false;
   if (mount) return mount.databases.redis;
   const { alarms = [] } = (await clientOf().request("GET /health/ready")).data ?? {};
-  return alarms.some(
-    ({ detail, missingSetting = parseMissingSetting(detail) }) => missingSetting === missing,
-  );
+  return alarms.some(({ missingSetting }) => missingSetting === missing);
 }
 
 /** Throws if a tenant that the user named has no records and does not exist. */
@@ -219,12 +214,7 @@ const hasOnlyStores = (backup: BackupOptions) =>
 async function findTenants(backup: BackupOptions): Promise<string[]> {
   const { clientOf, keyTenant } = backup;
   if (!hasOnlyStores(backup)) return await listTenants(clientOf());
-  const tenants = await listTenants(clientOf(), { with: "stores" }).catch(
-    (error: ServiceFailed) => {
-      if (!mayBeUnsupported("tenantsWithStores", error)) throw error;
-      return listTenants(clientOf());
-    },
-  );
+  const tenants = await listTenants(clientOf(), { with: "stores" });
   // The list is also empty if the stores' Durable Object is not bound. Listing one tenant's stores reveals that.
   return tenants.length === 0 && keyTenant !== undefined ? [keyTenant] : tenants;
 }

@@ -451,20 +451,12 @@ describe("the backup of a store", () => {
       expect(/auth0\|1 was exported without a snapshot/.test(`${bank.output}`)).toBe(
         !expected.snapshot,
       );
+      await expect(replaceStores(bank.backup(), async () => false)).rejects.toThrow("Cancelled");
+      expect(/Warning: these .* without a snapshot/.test(`${bank.output}`)).toBe(
+        !expected.snapshot,
+      );
     },
   );
-
-  it.for<[string, Intercept]>([
-    ["rejects", ({ searchParams: query }) => query.has("snapshot") && query.set("unknown", "1")],
-    ["ignores", ({ searchParams: query }) => query.delete("snapshot")],
-  ])("is marked if an older version %s the snapshot", async ([how, intercept], { expect }) => {
-    const bank = await createBank(how);
-    await exportAll(bank.backup(intercept, stopAfter(600)));
-    await exportAll(bank.backup(undefined, { repeat: "unchecked" }));
-    expect(bank.exported()).toEqual({ snapshot: false, total: 600 });
-    await expect(replaceStores(bank.backup(), async () => false)).rejects.toThrow("Cancelled");
-    expect(`${bank.output}`).toMatch(/older version.*Warning: these .* without a snapshot/);
-  });
 
   it("is retried alone after losing its snapshot beside other stores", async ({ expect }) => {
     const bank = await createBank("alone");
@@ -551,13 +543,10 @@ describe("the backup of a store", () => {
     const bank = await createBank("unmounted");
     const databases = { redis: true, postgres: true };
     const mount = { patterns: [], instance: "", version: "", tenant: "", scopes: [], databases };
-    const run = (name: string, more: Partial<BackupOptions>, intercept?: Intercept) =>
-      exportAll(bank.backup(intercept, { file: fileOf(name), mount, patterns: null, ...more }));
+    const run = (name: string, more: Partial<BackupOptions>) =>
+      exportAll(bank.backup(undefined, { file: fileOf(name), mount, patterns: null, ...more }));
     await expect(run("lacking", {})).rejects.toThrow(/tenant unmounted\. Import bloomSstable/);
     expect(existsSync(fileOf("lacking/backup.json"))).toBe(true);
-    const asOlder: Intercept = ({ searchParams: query }) =>
-      query.has("with") && query.set("unknown", "1");
-    expect((await run("older", {}, asOlder)).text).toMatch(/Not exported, .*bloom-sstable/);
     expect((await run("less", { patterns: ["rate-limiting"] })).isComplete).toBe(true);
   });
 

@@ -236,18 +236,20 @@ describe("a backup", () => {
   });
 
   it("fails on an unreadable pattern, unless that pattern has no database", async ({ expect }) => {
-    const without = (detail: string) =>
+    const without = (detail: string, fields = {}) =>
       backupIn("part", {
         tenants: ["main"],
         patterns: ["rate-limiting", "cache-aside"],
-        clientOf: (tenant) => clientOf(tenant, { path: "/cache-aside", detail }),
+        clientOf: (tenant) => clientOf(tenant, { path: "/cache-aside", detail, ...fields }),
       });
     await expect(exportAll(without("DATABASE_URL is malformed."))).rejects.toThrow(
       /^cache-aside of tenant main: .* No backup was written/,
     );
     expect(existsSync(join(folder, "part"))).toBe(false);
     await expect(importAll(backupIn("part.partial"))).rejects.toThrow("is not a complete backup");
-    expect(await exportAll(without("DATABASE_URL is not set."))).toMatchObject({
+    expect(
+      await exportAll(without("DATABASE_URL is not set.", { missingSetting: "DATABASE_URL" })),
+    ).toMatchObject({
       isComplete: true,
     });
     expect(readdirSync(join(folder, "part", "main"))).toEqual(["rate-limiting.jsonl"]);

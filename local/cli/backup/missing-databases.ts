@@ -3,7 +3,6 @@
  * Finds the patterns whose database the target does not have, without calling them. Such a call would fail with
  * `not_configured`, which raises the alert of a healthy app.
  */
-import { parseMissingSetting } from "../../../shared/client/older-services.ts";
 import type { Manifest } from "../../../shared/tooling.ts";
 import { EXPORTABLE_PATTERNS, type ExportablePattern } from "./patterns/patterns.ts";
 import type { TargetClient } from "./target-client.ts";
@@ -50,8 +49,7 @@ async function readServiceDatabases(client: TargetClient): Promise<Manifest["dat
   const isSet = (database: Database) =>
     !isWellFormed ||
     !dependencies.some(
-      ({ name, detail = "" }) =>
-        name === database && parseMissingSetting(detail) === SETTINGS[database],
+      ({ name, missingSetting }) => name === database && missingSetting === SETTINGS[database],
     );
   return { redis: isSet("redis"), postgres: isSet("postgres") };
 }

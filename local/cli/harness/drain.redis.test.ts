@@ -1,7 +1,7 @@
 import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished, vi } from "vitest";
 import { type Client, createClient, RetryAfterError } from "../../../shared/client/index.ts";
-import { GROUP } from "../../../shared/client/patterns/line-streams/manage-topic.ts";
+import { GROUP } from "../../../shared/client/patterns/line-streams/list-messages.ts";
 import { bundleSource, withLongFirstAttempt } from "../../testing/processes/bundle-source.ts";
 import { moduleWorker, QUIET, startMiniflare } from "../../testing/processes/miniflare.ts";
 import { drain } from "./drain.ts";

@@ -9,7 +9,7 @@ import {
   GROUP,
   type InFlightMessage,
   TOPIC,
-} from "../../../shared/client/patterns/line-streams/manage-topic.ts";
+} from "../../../shared/client/patterns/line-streams/list-messages.ts";
 import type {
   GroupStats,
   TopicStats,

@@ -48,13 +48,20 @@ async function groupWith({
   return { path, stats };
 }
 
+const consume = (
+  client: typeof kv,
+  { topic, group, ...options }: ConsumeOptions,
+  work: (message: Message, signal: AbortSignal) => Promise<void>,
+) => client.topic(topic).group(group).consume(work, options);
+
 /** Consumes until `work` returns true. */
 async function consumeUntil(
   options: Omit<ConsumeOptions, "signal">,
   work: (message: Message, signal: AbortSignal) => Promise<boolean> | boolean,
 ) {
   const stop = new AbortController();
-  await kv.consume(
+  await consume(
+    kv,
     { onError: () => {}, ...options, signal: stop.signal },
     async (message, signal) => {
       if (await work(message, signal)) stop.abort();
@@ -165,7 +172,8 @@ describe("a consumer", () => {
       stop.abort();
       return await new Promise(() => {});
     };
-    await createClient({ ...SERVICE, fetch }).consume(
+    await consume(
+      createClient({ ...SERVICE, fetch }),
       { ...path, signal: stop.signal },
       async () => {
         throw new Error("it has received nothing");
@@ -184,7 +192,7 @@ describe("a consumer", () => {
       told.push([String(error), message?.deliveries]);
       if (told.length === 2) stop.abort();
     };
-    await kv.consume({ ...path, retryMs: 1, signal: stop.signal, onError }, async () => {
+    await consume(kv, { ...path, retryMs: 1, signal: stop.signal, onError }, async () => {
       throw new Error("bad");
     });
     expect(told).toEqual([
@@ -200,7 +208,7 @@ describe("a consumer", () => {
     const onError = (error: unknown) => {
       throw error;
     };
-    const consumed = kv.consume({ ...path, onError }, async () => {
+    const consumed = consume(kv, { ...path, onError }, async () => {
       throw new Error("bad");
     });
     await expect(consumed).rejects.toThrow("bad");
@@ -231,7 +239,7 @@ describe("a consumer", () => {
       await expect.poll(() => extendedAtMs).toBeGreaterThan(endsAtMs);
       seen.push({ error, deliveries, taken: await pollOnce(path), isLost: signal.aborted });
     };
-    await createClient({ ...SERVICE, fetch }).consume({ ...path, signal: stop.signal }, work);
+    await consume(createClient({ ...SERVICE, fetch }), { ...path, signal: stop.signal }, work);
     expect(seen).toEqual([{ deliveries: 1, taken: [], isLost: false }]);
   });
 
@@ -253,7 +261,7 @@ describe("a consumer", () => {
     const told: unknown[] = [];
     const onError = (error: unknown) => told.push(error);
     const seen: unknown[] = [];
-    await unsteady.consume({ ...path, signal: stop.signal, onError }, async ({ payload }) => {
+    await consume(unsteady, { ...path, signal: stop.signal, onError }, async ({ payload }) => {
       seen.push(payload);
     });
     expect(seen).toEqual(["a"]);
@@ -263,9 +271,9 @@ describe("a consumer", () => {
 
   it("fails to start if its group does not exist", async ({ expect }) => {
     const options = { topic: `c-${crypto.randomUUID()}`, group: "g" };
-    const gone = kv.consume(options, async () => {});
+    const gone = consume(kv, options, async () => {});
     await expect(gone).rejects.toBeInstanceOf(Refused);
-    await expect(kv.consume({ ...options, parallel: 0 }, async () => {})).rejects.toThrow(
+    await expect(consume(kv, { ...options, parallel: 0 }, async () => {})).rejects.toThrow(
       /between 1 and 100/,
     );
   });

@@ -81,11 +81,17 @@ describe("the client in the oldest browsers", () => {
     expect(error).toBeUndefined();
     const stop = new AbortController();
     const seen: unknown[] = [];
-    await kv.consume({ ...group, signal: stop.signal }, async ({ payload }) => {
-      seen.push(payload);
-      stop.abort();
-    });
-    seen.push(await kv.withLock({ space: "old", name }, async ({ fence }) => fence > 0));
+    await kv
+      .topic(group.topic)
+      .group(group.group)
+      .consume(
+        async ({ payload }) => {
+          seen.push(payload);
+          stop.abort();
+        },
+        { signal: stop.signal },
+      );
+    seen.push(await kv.lock(name, async ({ fence }) => fence > 0));
     seen.push(await kv.cached(name, async () => "loaded"));
     expect(seen).toEqual(["sent", true, "loaded"]);
   });

@@ -50,7 +50,7 @@ describe("a program with the client", () => {
   }) => {
     // The heartbeat thread must use the escaped names.
     const path = { topic: `c/${crypto.randomUUID()}`, group: "g|1" };
-    const lock = { space: path.topic, name: "a|1", ttlMs: 10_000 };
+    const lock = { space: path.topic, name: "a|1" };
     const kv = createClient(service);
     const topic = kv.topic(path.topic);
     await topic.group(path.group, { from: "earliest", visibilityMs: 10_000 }).deadLetters();
@@ -59,25 +59,32 @@ describe("a program with the client", () => {
       import { createClient } from "edge-kv-patterns/client";
       const kv = createClient({ url: process.env.URL, key: process.env.KEY });
       const stop = new AbortController();
-      await kv.consume({ ...${JSON.stringify(path)}, signal: stop.signal }, (message, { aborted }) =>
-        kv.withLock(${JSON.stringify(lock)}, async ({ signal }) => {
+      await kv.topic("${path.topic}").group("${path.group}").consume((message, { aborted }) =>
+        kv.lock("${lock.name}", async ({ signal }) => {
           console.log("begins");
           // Blocks the thread like a computation, without using a core.
           Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 22_500);
           await new Promise((resolve) => setTimeout(resolve, 100));
           console.log(JSON.stringify({ isLost: aborted || signal.aborted, endedAtMs: Date.now() }));
           stop.abort();
-        }),
+        }, { space: "${lock.space}" }),
+        { signal: stop.signal },
       );
     `);
     const errors = text(child.stderr);
     await once(child.stdout, "data");
     const stop = new AbortController();
     const seen: Message[] = [];
-    const others = kv.consume({ ...path, signal: stop.signal }, async (message) => {
-      seen.push(message);
-    });
-    const takenAtMs = kv.withLock(lock, async () => Date.now());
+    const others = kv
+      .topic(path.topic)
+      .group(path.group)
+      .consume(
+        async (message) => {
+          seen.push(message);
+        },
+        { signal: stop.signal },
+      );
+    const takenAtMs = kv.lock(lock.name, async () => Date.now(), { space: lock.space });
     const { isLost, endedAtMs } = JSON.parse(await text(child.stdout));
     stop.abort();
     await others;
@@ -97,7 +104,7 @@ describe("a program with the client", () => {
     const child = start(`
       import { createClient } from "edge-kv-patterns/client";
       const kv = createClient({ url: process.env.URL, key: process.env.KEY });
-      await kv.consume(${JSON.stringify(path)}, async () => {
+      await kv.topic("${path.topic}").group("${path.group}").consume(async () => {
         console.log("taken");
         await new Promise(() => setInterval(() => {}, 1_000));
       });
@@ -106,10 +113,16 @@ describe("a program with the client", () => {
     child.kill("SIGKILL");
     const stop = new AbortController();
     const seen: Message[] = [];
-    await kv.consume({ ...path, signal: stop.signal }, async (message) => {
-      seen.push(message);
-      stop.abort();
-    });
+    await kv
+      .topic(path.topic)
+      .group(path.group)
+      .consume(
+        async (message) => {
+          seen.push(message);
+          stop.abort();
+        },
+        { signal: stop.signal },
+      );
     expect(seen).toMatchObject([{ payload: 1, deliveries: 2 }]);
   });
 });

@@ -4,10 +4,10 @@
  */
 import {
   type CallOptions,
-  type ClientLockOptions,
   type ClientOptions,
-  type ConsumeOptions,
   createClient,
+  type GroupConsumeOptions,
+  type LockOptions,
   type Refused,
 } from "edge-kv-patterns/client";
 import { distributedLock } from "edge-kv-patterns/distributed-lock";
@@ -40,8 +40,9 @@ const ofClient: LeftOut<Omit<ClientOptions, "fetch">> = {
   deadlineMs: none,
 };
 const ofCall: LeftOut<CallOptions> = { deadlineMs: none, signal: none };
-const ofLock: LeftOut<ClientLockOptions> = {
+const ofLock: LeftOut<LockOptions> = {
   owner: none,
+  space: none,
   ttlMs: none,
   waitMs: none,
   maxHoldMs: none,
@@ -49,7 +50,7 @@ const ofLock: LeftOut<ClientLockOptions> = {
   holdUntilBodyEnds: none,
   signal: none,
 };
-const ofConsume: LeftOut<ConsumeOptions> = {
+const ofConsume: LeftOut<GroupConsumeOptions> = {
   parallel: none,
   consumer: none,
   retryMs: none,
@@ -113,16 +114,17 @@ const app = new Hono()
       inside.fetch(new Request(url, init), c.env, c.executionCtx);
     const kv = createClient({ url: "https://inside", fetch, ...ofClient });
     const name = crypto.randomUUID();
-    const held = await kv.withLock({ space: "s", name, ...ofLock }, async () => "held");
+    const held = await kv.lock(name, async () => "held", ofLock);
     const path = { topic: name };
     const { error } = await kv.request("PUT /line-streams/topics/{topic}", {
       path,
       body: { partitions: 1, maxLength: none, retentionMs: none },
       ...ofCall,
     });
-    const group = { ...path, group: "missing" };
     const ended = await kv
-      .consume({ ...group, ...ofConsume }, async () => {})
+      .topic(name)
+      .group("missing")
+      .consume(async () => {}, ofConsume)
       .catch(({ problem }: Refused) => problem.code);
     return c.json([held, error ?? "put", ended]);
   })

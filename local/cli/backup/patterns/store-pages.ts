@@ -5,7 +5,6 @@
  */
 
 import * as z from "zod";
-import { mayBeUnsupported } from "../../../../shared/client/older-services.ts";
 import { parseJson } from "../../../../shared/kernel/json/parse-json.ts";
 import { type Page, ServiceFailed } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
@@ -14,7 +13,6 @@ import { displayName } from "./stores.ts";
 
 const LOST_SNAPSHOTS_MAX = 3;
 
-const OUTDATED = "the Worker runs an older version. Upgrade it";
 const LOST = `it lost ${LOST_SNAPSHOTS_MAX} snapshots, to restarts, other exports, or a shortage of space or memory. Export it again`;
 
 /** Where the next page starts. The progress file has it as JSON, so a resumed export continues in the same snapshot. */
@@ -38,14 +36,11 @@ export function createSnapshotReader(
 ): (position: string) => Promise<Page> {
   let lostSnapshots = 0;
   const startOver = async (start: Position) => ({ ...(await read(start)), isVoid: true });
-  const read = async ({ cursor, snapshot, reason = OUTDATED }: Position): Promise<Page> => {
+  const read = async ({ cursor, snapshot, reason }: Position): Promise<Page> => {
     const { data, error } = await client.request("GET /bloom-sstable/stores/{store}/keys", {
       path: { store },
       query: { prefix, cursor, snapshot, limit: PAGE_SIZE },
     });
-    if (snapshot !== undefined && mayBeUnsupported("listSnapshot", error)) {
-      return await startOver({ cursor: "", reason: OUTDATED });
-    }
     if (snapshot !== undefined && error?.code === "bad_cursor") {
       if (needsSnapshot) throw new SnapshotLostError();
       lostSnapshots += 1;
@@ -67,7 +62,7 @@ export function createSnapshotReader(
     if (text === "") return read(START);
     const json = parseJson(text);
     const position = Position.safeParse(json.kind === "json" && json.value);
-    // An earlier version saved a plain cursor, and its lines are not from a snapshot.
+    // Without a readable position, the lines so far cannot be matched to a snapshot.
     return position.success ? read(position.data) : startOver(START);
   };
 }

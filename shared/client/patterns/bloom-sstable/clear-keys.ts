@@ -8,17 +8,6 @@ import { badOption } from "../../methods/unknown-options.ts";
 import { KvError } from "../../problem.ts";
 import type { ListOptions, ListPage } from "../key-value/many-keys.ts";
 
-export interface ClearApi {
-  /**
-   * Deletes all keys, or those with a prefix, in batches of up to 1,000. It is not atomic, and `deadlineMs` applies to each
-   * request. If it throws, as when a Worker runs out of subrequests, call it again to delete the rest.
-   *
-   * @example
-   * await chats.clear({ prefix: `${userId}:` });
-   */
-  clear?(options?: ClearOptions): Promise<ClearResult>;
-}
-
 export interface ClearOptions extends PageOptions {
   /** Delete only keys that start with this. */
   readonly prefix: string;

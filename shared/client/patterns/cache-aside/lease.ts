@@ -25,7 +25,6 @@ import { exponentialDelayMs } from "../../../kernel/backoff.ts";
 import type { After } from "../../../kernel/time.ts";
 import type { Service } from "../../call/call.ts";
 import type { AnswerOf, CallOptions, InputOf, TypedCall } from "../../call/call-types.ts";
-import { mayBeUnsupported } from "../../older-services.ts";
 import { onAbort, pause } from "../../platform/abortable.ts";
 import { newId } from "../../platform/new-id.ts";
 import { clock } from "../../platform/platform.ts";
@@ -82,16 +81,6 @@ export async function awaitValueOrGrant(
   for (let poll = 0; ; poll += 1) {
     const query = { token, cursor, withTtl, staleWhileRevalidateMs };
     const result = await lookUp(request, id, query, options);
-    if (staleWhileRevalidateMs && mayBeUnsupported("cacheStale", result.error))
-      return await awaitValueOrGrant(request, id, {
-        ...options,
-        staleWhileRevalidateMs: undefined,
-      });
-    // An older service does not support `withTtl`. Retry without it, in which case no local copy is made.
-    if (withTtl && mayBeUnsupported("cacheTtl", result.error))
-      return await awaitValueOrGrant(request, id, { ...options, withTtl: undefined });
-    if (mayBeUnsupported("cachePolling", result.error))
-      return await request("GET /cache-aside/loaded/{id}", { path: { id }, deadlineMs, signal });
     const waitedMs = clock() - startedAtMs;
     if (result.error) {
       failures += 1;

@@ -35,8 +35,8 @@ export interface DistributedLockApi {
 
 export function distributedLockApi(service: LockService): DistributedLockApi {
   return {
-    lock(name, work, { space = "main", waitMs = Infinity, ...options } = {}) {
-      return withLock(service, { ...options, space, name }, work, waitMs);
+    lock(name, work, { space = "main", ...options } = {}) {
+      return withLock(service, { ...options, space, name }, work);
     },
   };
 }

@@ -67,15 +67,19 @@ describe("a wait with a limit", () => {
 
   it("requests no more than the remaining time", async ({ expect }) => {
     const { service, asked } = serviceWith({ acquire: [held(30_000), held(15_000)] });
-    await expect(withLock(service, OPTIONS, () => {}, 45_000)).rejects.toMatchObject({
-      code: "held",
-    });
+    await expect(withLock(service, { ...OPTIONS, waitMs: 45_000 }, () => {})).rejects.toMatchObject(
+      {
+        code: "held",
+      },
+    );
     expect(asked.map(({ body }) => body["waitMs"])).toEqual([30_000, 15_000]);
   });
 
   it("of 0 still gets a lock whose grant was lost in transit", async ({ expect }) => {
     const { service, asked } = serviceWith({ acquire: [lost, () => json(GRANT)] });
-    expect(await withLock(service, OPTIONS, ({ proof }) => proof, 0)).toBe("garden/hose/7");
+    expect(await withLock(service, { ...OPTIONS, waitMs: 0 }, ({ proof }) => proof)).toBe(
+      "garden/hose/7",
+    );
     expect(asked[1]?.body).toEqual(asked[0]?.body);
   });
 
@@ -85,7 +89,7 @@ describe("a wait with a limit", () => {
     const problem = { code: "durable_object_unavailable", retryable: true, retryAfterMs: 10_000 };
     const overloaded = () => json({ ...problem, status: 503, outcome: "not_applied" }, 503);
     const { service, asked } = serviceWith({ acquire: [lost, overloaded] });
-    await expect(withLock(service, OPTIONS, () => {}, 0)).rejects.toMatchObject({
+    await expect(withLock(service, { ...OPTIONS, waitMs: 0 }, () => {})).rejects.toMatchObject({
       ...problem,
       outcome: "unknown",
     });
@@ -94,7 +98,7 @@ describe("a wait with a limit", () => {
 
   it("ends if the service stays unavailable, however long the limit is", async ({ expect }) => {
     const { service, asked } = serviceWith({ acquire: [lost] });
-    await expect(withLock(service, OPTIONS, () => {}, Infinity)).rejects.toMatchObject({
+    await expect(withLock(service, OPTIONS, () => {})).rejects.toMatchObject({
       code: "no_answer",
     });
     expect(asked).toHaveLength(6);
@@ -113,7 +117,7 @@ describe("a grant during which the clock jumps", () => {
       const { service, asked } = serviceWith({ acquire: [grantAndJump] });
       const work = vi.fn();
       await expect(
-        withLock(service, { ...OPTIONS, ...options }, work, 20_000),
+        withLock(service, { ...OPTIONS, ...options, waitMs: 20_000 }, work),
       ).rejects.toMatchObject({
         code: "no_answer",
         outcome: "unknown",
@@ -128,7 +132,7 @@ describe("a grant during which the clock jumps", () => {
 
   it("is confirmed if there is time left", async ({ expect }) => {
     const { service, asked } = serviceWith({ acquire: [grantAndJump, () => json(GRANT)] });
-    expect(await withLock(service, OPTIONS, ({ fence }) => fence, Infinity)).toBe(7);
+    expect(await withLock(service, OPTIONS, ({ fence }) => fence)).toBe(7);
     expect(asked[1]).toEqual(asked[0]);
   });
 
@@ -142,7 +146,7 @@ describe("a grant during which the clock jumps", () => {
     const { service, asked } = serviceWith({
       acquire: [grantAndJump, () => json(problem, problem.status)],
     });
-    await expect(withLock(service, OPTIONS, () => {}, Infinity)).rejects.toMatchObject({
+    await expect(withLock(service, OPTIONS, () => {})).rejects.toMatchObject({
       ...problem,
       outcome: "unknown",
     });
@@ -152,7 +156,7 @@ describe("a grant during which the clock jumps", () => {
   it("is no longer in doubt once the lock reports another holder", async ({ expect }) => {
     const deadlock = () => json({ code: "deadlock", status: 409, retryable: false }, 409);
     const { service } = serviceWith({ acquire: [grantAndJump, deadlock] });
-    const error = await withLock(service, OPTIONS, () => {}, Infinity).catch((reason) => reason);
+    const error = await withLock(service, OPTIONS, () => {}).catch((reason) => reason);
     expect([error.code, error.outcome]).toEqual(["deadlock", undefined]);
   });
 
@@ -167,7 +171,7 @@ describe("a grant during which the clock jumps", () => {
     });
     const pausing = { ...service, random: () => abortDuring("pause") };
     const options = { ...OPTIONS, signal: caller.signal };
-    await expect(withLock(pausing, options, () => {}, Infinity)).rejects.toBe("left");
+    await expect(withLock(pausing, options, () => {})).rejects.toBe("left");
     expect(asked.slice(step === "pause" ? 1 : 2)).toEqual([RELEASE]);
   });
 });
@@ -328,13 +332,10 @@ describe("`withLock`", () => {
     });
   }
 
-  it("retries after unusable responses", async ({ expect }) => {
-    const answers = FAILURES.filter(([name]) => !name.startsWith("never")).map(
-      ([, fails]) => fails,
-    );
-    const { service, asked } = serviceWith({ acquire: [...answers, () => json(GRANT)] });
+  it.for(FAILURES)("retries an acquisition when `fetch` %s", async ([, fails], { expect }) => {
+    const { service, asked } = serviceWith({ acquire: [fails, () => json(GRANT)] });
     expect(await withLock(service, OPTIONS, async ({ fence }) => fence)).toBe(GRANT.fence);
-    expect(asked).toHaveLength(answers.length + 2);
+    expect(asked).toHaveLength(3);
   });
 
   it("resends the same request after a wait times out", async ({ expect }) => {
@@ -382,9 +383,7 @@ describe("`withLock`", () => {
     await expect(other).rejects.toThrow(/status 404.*"<h1>Not found/);
   });
 
-  it("passes the reason of the caller's signal on, while waiting and while working", async ({
-    expect,
-  }) => {
+  it("passes on the reason of the caller's signal while waiting", async ({ expect }) => {
     const { service } = serviceWith({
       acquire: [() => new Promise(() => {})],
     });
@@ -392,16 +391,6 @@ describe("`withLock`", () => {
     const gone = withLock(service, { ...OPTIONS, signal: waiting.signal }, async () => {});
     waiting.abort("enough");
     await expect(gone).rejects.toBe("enough");
-    const working = new AbortController();
-    const lasting = serviceWith({
-      acquire: [() => json({ ...GRANT, expiresInMs: 60_000 })],
-    }).service;
-    const told = withLock(lasting, { ...OPTIONS, signal: working.signal }, ({ signal }) => {
-      const reason = untilAborted(signal);
-      working.abort("enough");
-      return reason;
-    });
-    expect(await told).toBe("enough");
   });
 
   it("leaves no listener on a signal that outlives it", async ({ expect }) => {
@@ -485,7 +474,7 @@ describe("`holdUntilBodyEnds`", () => {
     const lock = <Result>(
       run: (held: HeldLock) => Result | Promise<Result>,
       options: object = HOLD,
-    ) => withLock({ ...service, tenant: "acme" }, { ...OPTIONS, ...options }, run, Infinity);
+    ) => withLock({ ...service, tenant: "acme" }, { ...OPTIONS, ...options }, run);
     const write = (text: string) => writer.enqueue(new TextEncoder().encode(text));
     return { events, writer, write, work, lock };
   }
@@ -676,7 +665,7 @@ describe("`holdUntilBodyEnds`", () => {
       return outer.lock("credits", () => "saved", { waitMs: 5_000 });
     };
     const options = { ...OPTIONS, ...HOLD, signal: visitor.signal };
-    await expect(withLock(service, options, save, Infinity)).rejects.toThrow(LockLost);
+    await expect(withLock(service, options, save)).rejects.toThrow(LockLost);
   });
 
   it("leaves the body alone when a `signal` that limited the wait times out", async ({

@@ -1,7 +1,7 @@
 /**
  * @module
  * The conditions of writes. `ifUnchanged` exists only in the client, which sends it as `ifVersion` or `ifAbsent`, so it
- * works with every key-value pattern and with older services.
+ * works with every key-value pattern.
  */
 import { asRecord } from "../../../kernel/as-record.ts";
 import { warnOnce } from "../../../kernel/warnings.ts";

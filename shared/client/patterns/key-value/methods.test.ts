@@ -18,9 +18,7 @@ function recordingService() {
       const { search } = new URL(url);
       requests.push(method + search);
       if (method === "PUT") return {};
-      // Like 0.4.0, it does not know `cache`.
-      const code = search.includes("cache") ? "bad_query" : "not_found";
-      return { error: { code, status: 400, retryable: false, detail: "" } };
+      return { error: { code: "not_found", status: 404, retryable: false, detail: "" } };
     },
     fetch,
   };
@@ -95,13 +93,5 @@ describe("`update`", () => {
     const service = { ...recordingService().service, keepAlive };
     await createValues(service, "/sharding-replica/keys/{key}").update("a", () => 7);
     expect(keepAlive).toHaveResolvedWith(7);
-  });
-
-  it("reads items through the cache of an older service", async ({ expect }) => {
-    const { service, requests } = recordingService();
-    const items = createValues(service, "/cache-aside/items/{id}");
-    await items.update("a", () => 1);
-    await items.update("a", () => 1);
-    expect(requests).toEqual(["GET?cache=bypass", "GET", "PUT", "GET", "PUT"]);
   });
 });

@@ -49,29 +49,11 @@ export const JSON_OR_BYTES: Codec = {
     return body ? { body, contentType: BYTES_TYPE } : encodeJson(value);
   },
   decode({ body, contentType }) {
-    if (contentType === BYTES_TYPE) return withBufferFields(body);
+    if (contentType === BYTES_TYPE) return body;
     const text = utf8Text(body);
     return text === null ? body : tryParseJson(text, text);
   },
 };
-
-/**
- * Adds the fields of a `Buffer`'s JSON form, which is what 0.2.0 returned and what `ValueOf<Buffer>` still includes. They
- * are not enumerable, and `data` is built on first use.
- */
-function withBufferFields(bytes: Uint8Array): Uint8Array {
-  let data: unknown;
-  return Object.defineProperties(bytes, {
-    type: { value: "Buffer", writable: true, configurable: true },
-    data: {
-      get: () => (data ??= Array.from(bytes)),
-      set(value) {
-        data = value;
-      },
-      configurable: true,
-    },
-  });
-}
 
 export async function readContent(
   response: ResponseLike,
@@ -109,12 +91,7 @@ let decoder: InstanceType<typeof TextDecoder> | undefined;
 
 /** Returns `null` if the bytes are not valid UTF-8. */
 function utf8Text(bytes: Uint8Array): string | null {
-  const percentEncode = (byte: number) => `%${byte.toString(16).padStart(2, "0")}`;
   try {
-    // Some runtimes, such as older versions of React Native, have no `TextDecoder`.
-    if (typeof TextDecoder === "undefined") {
-      return decodeURIComponent(Array.from(bytes, percentEncode).join(""));
-    }
     decoder ??= new TextDecoder("utf-8", { fatal: true });
     return decoder.decode(bytes);
   } catch {

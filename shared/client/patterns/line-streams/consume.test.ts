@@ -59,31 +59,6 @@ describe("`consume`", () => {
     expect(told).toMatchObject(Array(3).fill({ name: "Refused" }));
   });
 
-  it("falls back to an hour, with a warning, if the service rejects a longer delay", async ({
-    expect,
-  }) => {
-    const warn = spyOnLog("warn");
-    const { service } = groupWith(1);
-    const accepted: unknown[] = [];
-    const request = async (route: string, input: { body: { delayMs: number } }) => {
-      if (!route.endsWith("/nack")) return await service.request(route as never, input as never);
-      if (input.body.delayMs > 3_600_000) return { error: { code: "bad_body", retryable: false } };
-      accepted.push(input.body);
-      return { data: { results: [] } };
-    };
-    const stop = new AbortController();
-    const options = { ...GROUP, signal: stop.signal, onError: () => stop.abort() };
-    const consumed = consume(
-      { ...service, request: request as unknown as TypedCall },
-      options,
-      () => Promise.reject(new RetryAfterError("Busy", "7200")),
-    );
-    await vi.runAllTimersAsync();
-    await consumed;
-    expect(accepted).toMatchObject([{ delayMs: 3_600_000, error: "RetryAfterError: Busy" }]);
-    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("at most an hour"));
-  });
-
   it("logs a warning for a failure that is retried, and otherwise an error", async ({ expect }) => {
     const logs = (["warn", "error"] as const).map((level) => spyOnLog(level));
     const errors = [new Error("later"), new PermanentError("never")];

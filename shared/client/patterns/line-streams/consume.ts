@@ -36,9 +36,6 @@ export interface ConsumeOptions {
   readonly onError?: ((error: unknown, message?: Message) => void) | undefined;
 }
 
-/** @deprecated Use `ConsumeOptions`. */
-export type ConsumeWish = ConsumeOptions;
-
 /**
  * Processes messages until `params.signal` is aborted. A message is acknowledged when `work` returns. If `work` throws, it is
  * redelivered after a delay, or becomes a dead letter after the group's `maxDeliveries` or a `PermanentError`.

@@ -3,17 +3,15 @@
  * A `MessageSource` that calls the service's endpoints, over HTTP or in process.
  */
 
-import { warnOnce } from "../../../kernel/warnings.ts";
 import type { Service } from "../../call/call.ts";
 import type { TypedCall } from "../../call/call-types.ts";
 import { retryUntilResponse } from "../../call/retry-until-response.ts";
-import { POLL_WAIT_MS, RETRY_MS_MAX } from "../../limits.ts";
-import { mayBeUnsupported } from "../../older-services.ts";
+import { POLL_WAIT_MS } from "../../limits.ts";
 import type { HeartbeatThread } from "../../platform/heartbeat-thread.ts";
 import { newId } from "../../platform/new-id.ts";
 import { random, wallClock } from "../../platform/platform.ts";
 import { Refused } from "../../problem.ts";
-import { deadLetterNotice, groupLabel, toFailure } from "./failure.ts";
+import { deadLetterNotice, toFailure } from "./failure.ts";
 import type { Message, MessageSource } from "./message-source.ts";
 import { redeliveryDelayMs, requestedDelayMs } from "./retry-delay.ts";
 import { sendWhileReserved } from "./settle-retries.ts";
@@ -77,21 +75,10 @@ export function serviceSource(
     async nack(message, thrown, stopSignal) {
       onError(thrown, message);
       const backoffMs = redeliveryDelayMs(thrown, message, options, random);
-      let delayMs = Math.max(backoffMs, requestedDelayMs(thrown, wallClock(), random));
-      const send = (failureFields: object) => {
-        const input = { path, body: { receipts: [message.receipt], delayMs, ...failureFields } };
-        const nack = () => request("POST /line-streams/topics/{topic}/groups/{group}/nack", input);
-        return sendWhileReserved(nack, { clock, visibilityMs }, stopSignal);
-      };
-      let first = await send(toFailure(thrown));
-      if (delayMs > RETRY_MS_MAX && mayBeUnsupported("longNack", first.error)) {
-        warnOnce(
-          `${groupLabel({ ...path, tenant })}: the service delays a retry by at most an hour, so a longer RetryAfterError waits only that long. Upgrade the service to 0.13.0 or later.`,
-        );
-        delayMs = RETRY_MS_MAX;
-        first = await send(toFailure(thrown));
-      }
-      const { data, error } = mayBeUnsupported("nackFailure", first.error) ? await send({}) : first;
+      const delayMs = Math.max(backoffMs, requestedDelayMs(thrown, wallClock(), random));
+      const input = { path, body: { receipts: [message.receipt], delayMs, ...toFailure(thrown) } };
+      const nack = () => request("POST /line-streams/topics/{topic}/groups/{group}/nack", input);
+      const { data, error } = await sendWhileReserved(nack, { clock, visibilityMs }, stopSignal);
       // A remote service logs this too, but the program does not see its log.
       if (!perform && data?.results[0]?.dead)
         console.warn(deadLetterNotice({ ...path, tenant }, message.id));

@@ -5,20 +5,31 @@
 import { warnOnce } from "../../../kernel/warnings.ts";
 import type { Service } from "../../call/call.ts";
 import type { CallOptions } from "../../call/call-types.ts";
-import type { Callable } from "../../methods/callable.ts";
 import { destroyOptions } from "../../methods/destroy-options.ts";
 import type { Definition } from "../../methods/ensure-definition.ts";
 import { type Dispatch, dispatcher, invoker, requester } from "../../methods/invoke.ts";
 import type { JsonOf } from "../../methods/json-of.ts";
-import { isEmptyList, roundDurations, splitOptions } from "../../methods/options.ts";
+import {
+  type IdempotentOptions,
+  isEmptyList,
+  roundDurations,
+  splitOptions,
+} from "../../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../../methods/pages.ts";
 import { type ConsumeOptions, consume } from "./consume.ts";
-import { GROUP, type ManageGroupApi, manageGroup } from "./manage-topic.ts";
+import {
+  GROUP,
+  type InFlightMessage,
+  type ListedMessage,
+  listMessages,
+  type MessageListOptions,
+  type MessagePage,
+} from "./list-messages.ts";
 import type { Message } from "./message-source.ts";
 import type { Work } from "./poll-loop.ts";
 import { groupDispatcher } from "./topic-definition.ts";
 
-export interface Group<Payload = unknown> extends Callable<ManageGroupApi<Payload>> {
+export interface Group<Payload = unknown> {
   /**
    * Processes messages until `signal` is aborted. A message is acknowledged when `work` returns, and redelivered if it throws.
    * Throw a `PermanentError` to make it a dead letter at once, or a `RetryAfterError` to choose the delay. To save a round
@@ -57,6 +68,56 @@ export interface Group<Payload = unknown> extends Callable<ManageGroupApi<Payloa
    * await mails.discard({ all: true });
    */
   discard(options: DiscardOptions): Promise<{ discarded: number }>;
+  /** Lists the messages that the group has not received yet, by partition and oldest first. An API key needs both `read` and `write`. */
+  waiting(
+    options?: MessageListOptions,
+  ): Pages<MessagePage<ListedMessage<Payload>>, ListedMessage<Payload>>;
+  /**
+   * Lists the messages that the group has received and not finished, oldest first. An API key needs both `read` and `write`.
+   *
+   * @example
+   * for await (const { state, lastError } of mails.inFlight({ key: customerId })) console.log(state, lastError);
+   */
+  inFlight(
+    options?: MessageListOptions,
+  ): Pages<MessagePage<InFlightMessage<Payload>>, InFlightMessage<Payload>>;
+  /**
+   * Ends the backoff of a failed message. Pass an entry of `inFlight`. The attempt counts as a delivery. In an ordered
+   * group, the whole partition continues, in order. A group with `handleAll` also stops waiting for a rate limit.
+   *
+   * `applied` is false if the message is running, has run since you listed it, has not failed, or has no deliveries left.
+   * It is also false if the message is already due, which includes a retry after a lost response.
+   *
+   * @example
+   * for await (const message of mails.inFlight({ key: customerId })) await mails.retryNow(message);
+   */
+  retryNow(
+    message: Pick<InFlightMessage, "id" | "deliveries" | "nextAttemptAt">,
+    options?: CallOptions,
+  ): Promise<{ applied: boolean }>;
+  /**
+   * Stops deliveries to the group until `resume`, and returns its current state. Messages that its consumers have already
+   * fetched still run. The others wait without using up deliveries, and sends fail once a partition reaches `maxLength`.
+   * An API key needs `admin`.
+   */
+  pause(options?: IdempotentOptions): Promise<{ paused: boolean }>;
+  /** Ends a pause. To wake a handler or webhook, call it through a Worker that declares that consumer. An API key needs `admin`. */
+  resume(options?: IdempotentOptions): Promise<{ paused: boolean }>;
+  /**
+   * Erases the group and its dead letters, and leaves the topic's messages. Does nothing if there is none. An API key needs
+   * `admin`.
+   *
+   * Stop its consumers first. Those with a definition create it again, and can then receive all retained messages. After a
+   * lost response, it throws with the outcome `unknown`.
+   *
+   * @example
+   * // `stats` lists stored names.
+   * for (const { group } of (await orders.stats()).groups) {
+   *   const name = originalName(group);
+   *   if (name?.startsWith("old:")) await orders.group(name).destroy();
+   * }
+   */
+  destroy(...options: [] | [options: CallOptions]): Promise<void>;
 }
 
 export interface GroupDefinition extends Definition {
@@ -130,9 +191,9 @@ export function createGroup(
 ): Group {
   const dispatch = groupDispatcher(service, topicDispatch, path, definition);
   const invoke = invoker(dispatch);
+  const setPaused = (paused: boolean) => (options?: IdempotentOptions) =>
+    invoke(`PUT ${GROUP}/paused`, { ...options, path, body: { paused } });
   return {
-    ...manageGroup(service, dispatch, path),
-
     consume(work, options) {
       const consuming = {
         ...service,
@@ -140,6 +201,23 @@ export function createGroup(
       };
       return consume(consuming, { ...roundDurations(options), ...path }, work as Work);
     },
+
+    waiting: (options) =>
+      listMessages(service, options, (input) => invoke(`GET ${GROUP}/waiting`, { ...input, path })),
+
+    inFlight: (options) =>
+      listMessages(service, options, (input) =>
+        invoke(`GET ${GROUP}/in-flight`, { ...input, path }),
+      ),
+
+    retryNow(message, options) {
+      const { id, deliveries, nextAttemptAt } = { ...message };
+      const body = { id, deliveries, nextAttemptAt };
+      return invoke(`POST ${GROUP}/retry-now`, { ...options, path, body });
+    },
+
+    pause: setPaused(true),
+    resume: setPaused(false),
 
     deadLetters(options) {
       const [call, query] = splitOptions(options);

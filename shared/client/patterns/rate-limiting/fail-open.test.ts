@@ -62,13 +62,6 @@ describe("a limiter that fails open", () => {
     expect((await call(1, failure(false))).result).toEqual(failure(false));
   });
 
-  it("adds `failedOpen` to the result of an older service", async ({ expect }) => {
-    spyOnLog("warn");
-    const response = new Response(null, { headers: { "Kv-Limiter": "fail-open" } });
-    const { result } = await setUp()(1, { ...ALLOWED, response });
-    expect(result.data).toMatchObject({ failedOpen: true });
-  });
-
   it("allows every call during an outage, and warns once in ten seconds", async ({ expect }) => {
     const warn = spyOnLog("warn");
     const call = setUp();

@@ -17,7 +17,6 @@ import type { Service } from "../../call/call.ts";
 import type { ApiResult } from "../../call/response.ts";
 import { FAIL_OPEN_MS } from "../../limits.ts";
 import type { Dispatch } from "../../methods/invoke.ts";
-import { hasFailOpenHeader } from "../../older-services.ts";
 import { isUnavailable } from "../../problem.ts";
 
 /**
@@ -76,10 +75,7 @@ export function failOpen(
         `${route}${tenantNote(service.tenant)} failed and may not be counted. The policy's onError is "open", so the call continues. ${reason}`,
       );
     }
-    if (!hasFailed)
-      return hasFailedOpen(result)
-        ? { ...result, data: { ...Object(result.data), failedOpen: true } }
-        : result;
+    if (!hasFailed) return result;
     return {
       data: {
         allowed: true,
@@ -95,8 +91,8 @@ export function failOpen(
 }
 
 /** Whether the service has allowed a check without its store. */
-export function hasFailedOpen({ data, response }: ApiResult): boolean {
-  return asRecord(data)["failedOpen"] === true || hasFailOpenHeader(response?.headers);
+export function hasFailedOpen({ data }: ApiResult): boolean {
+  return asRecord(data)["failedOpen"] === true;
 }
 
 function recordRoundTrip({ url, clock }: Service, elapsedMs: number): void {

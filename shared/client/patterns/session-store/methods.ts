@@ -97,7 +97,7 @@ export function sessionStoreApi(service: Service): SessionStoreApi {
 }
 
 /**
- * Ids that earlier versions of `signIn` accepted, and that URL parsers, routers or proxies would change or reject:
+ * User IDs that stored sessions may have, and that URL parsers, routers or proxies would change or reject:
  * dot segments, control characters, lone surrogates and long ids.
  */
 const UNFIT_FOR_URL = /^\.\.?$|[^ -~\xa0-\ud7ff\ue000-\u{10ffff}]|^.{257}/su;

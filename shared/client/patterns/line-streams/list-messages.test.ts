@@ -1,31 +1,6 @@
 import { expect, it } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { createClient } from "../../index.ts";
-import { manageTopic } from "./manage-topic.ts";
-
-const search = (code: string, at: string, key?: string) => {
-  const error = {
-    code,
-    status: 400,
-    retryable: false,
-    detail: "Rejected.",
-    errors: [{ at, message: "" }],
-  };
-  const timing = { clock: () => 0, deadlineMs: 1_000 };
-  return manageTopic(timing, async () => ({ error }), { topic: "t" }).delayed(key ? { key } : {});
-};
-
-it.for([
-  ["bad_query", "query", "ann", true],
-  ["bad_query", "query", undefined, false],
-  ["bad_query", "query.limit", "ann", false],
-] as const)(
-  "%s at %j with the key %s names the required version: %s",
-  async ([code, at, key, isNamed]) => {
-    const detail = isNamed ? expect.stringContaining("0.13.0") : "Rejected.";
-    await expect(search(code, at, key)).rejects.toMatchObject({ code, detail });
-  },
-);
 
 it("a filter that is undefined selects everything, which is logged once", async () => {
   const warn = spyOnLog("warn");
