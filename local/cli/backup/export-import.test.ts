@@ -781,7 +781,9 @@ describe("replacing stores", () => {
     await replaceStores(bank.backup(), agree);
     expect(await bank.store.entry("1000")).toEqual(before);
     await replaceStores(
-      bank.backup(({ searchParams }) => searchParams.delete("snapshot")),
+      bank.backup(({ searchParams: query }) => {
+        if (query.get("cursor") && query.has("snapshot")) query.set("snapshot", "1");
+      }),
       agree,
     );
     expect(await bank.store.entry("1000")).not.toEqual(before);

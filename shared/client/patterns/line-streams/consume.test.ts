@@ -4,7 +4,7 @@ import { sleep } from "../../../kernel/time.ts";
 import type { TypedCall } from "../../call/call-types.ts";
 import { KvError } from "../../problem.ts";
 import { consume } from "./consume.ts";
-import { PermanentError, RetryAfterError } from "./failure.ts";
+import { PermanentError } from "./failure.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => {
