@@ -165,12 +165,17 @@ describe("a slow loader", () => {
     expect([await run(Promise.all(reads)), loads]).toEqual([["1", 2, 2, 2], 2]);
   });
 
-  it("whose value gets no TTL serves its waiters, and no later caller", async ({ expect }) => {
+  it("whose value gets no TTL serves only its own caller", async ({ expect }) => {
     const load = () => new Promise<number>((resolve) => setTimeout(resolve, 10_000, ++loads));
     const options = { ttlMs: (value: number) => (value === 1 ? 0 : 59_999.5), maxStaleMs: 9_000 };
     const read = () => caller().kv.cached(id, load, options);
-    expect(await run(Promise.all([read(), read(), read()]))).toEqual([1, 1, 1]);
+    expect(await run(Promise.all([read(), read(), read()]))).toEqual([1, 2, 2]);
     expect([await run(read()), await run(caller().read(0))]).toEqual([2, 2]);
+  });
+
+  it("whose values never get a TTL runs once for each caller", async ({ expect }) => {
+    const reads = Array.from({ length: 5 }, () => caller().read(10_000, { ttlMs: 0 }));
+    expect((await run(Promise.all(reads))).sort()).toEqual([1, 2, 3, 4, 5]);
   });
 
   it("cannot store, or keep others waiting, after an invalidation", async ({ expect }) => {

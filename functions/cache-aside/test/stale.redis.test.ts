@@ -265,12 +265,35 @@ describe("an expired value", () => {
     expect([await read(), await read()]).toEqual(["old", "new"]);
   });
 
+  it("is not returned to another value's loader", async ({ expect }) => {
+    const { kv, read } = isolate();
+    expect(await kv.cached(`page-${id}`, () => read(() => "new"))).toBe("new");
+    nowMs += TTL_MS;
+    expect(await read(failing()), "the inner load keeps its stale period").toBe("new");
+    await refreshed();
+  });
+
+  it("survives a failed load inside another value's loader", async ({ expect }) => {
+    const { kv, read, readAndRefresh } = isolate();
+    await expect(kv.cached(`page-${id}`, () => read(failing()))).rejects.toThrow("down");
+    expect(await readAndRefresh(failing())).toBe("old");
+  });
+
   it("is not returned to a read-only key", async ({ expect }) => {
     expect(await isolate({ key: READING_KEY }).read(() => "new")).toBe("new");
   });
 });
 
 describe("staleWhileRevalidateMs", () => {
+  it("gives a loader no copy from memory", async ({ expect }) => {
+    const { kv, read } = isolate();
+    const options = { maxStaleMs: 5_000 };
+    await read(() => "old", options);
+    await direct.del(entryKey());
+    expect(await read(() => "new", options)).toBe("old");
+    expect(await kv.cached(`page-${id}`, () => read(() => "new", options))).toBe("new");
+  });
+
   it("stores an entry whose expiry older versions check", async ({ expect }) => {
     const [{ kv }, path] = [isolate(), { id }];
     const { data } = await kv.request("GET /cache-aside/loaded/{id}", { path });

@@ -15,10 +15,10 @@
  *
  * The first waiter to poll after the lease has ended takes over. The others keep waiting.
  *
- * A failed load leaves a null grant, which only its waiters see. After the first failure they start over, and one of
- * them loads. After the second they all load, so no caller waits for more than two failures, however many callers there
- * are. A failed refresh leaves no null grant, which would replace the stale value, and another refresh may take the
- * lease before any waiter polls. Waiters count those failures by the changes of `loadId`.
+ * A load that fails, or whose result may not be cached, leaves a null grant, which only its waiters see. After the first
+ * they start over, and one of them loads. After the second they all load, so no caller waits for more than two such loads,
+ * however many callers there are. A failed refresh leaves no null grant, which would replace the stale value, and another
+ * refresh may take the lease before any waiter polls. Waiters count those failures by the changes of `loadId`.
  */
 
 import { exponentialDelayMs } from "../../../kernel/backoff.ts";

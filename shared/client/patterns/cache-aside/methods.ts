@@ -24,8 +24,9 @@ export interface CacheAsideApi {
    * If `load` throws, its caller gets the error and a waiting caller loads. After a second failure, the others all run
    * their own loaders. A client whose API key is read-only cannot fill the cache, so it loads on every miss.
    *
-   * A loader may call `kv.cached` for other IDs. A call for its own ID skips the cache and logs a warning. Detecting
-   * that after the loader's first `await` needs Node.js or `nodejs_compat`; without them, the call waits until its
+   * A loader may call `kv.cached` for other IDs, and gets neither an expired value nor a copy from memory. A call for its
+   * own ID skips the cache and logs a warning. Detecting either after the loader's first `await` needs Node.js or
+   * `nodejs_compat`; without them, a call for its own ID waits until its
    * `deadlineMs` and logs a warning after 3 seconds. Two loaders that read each other's ID also wait that long, and log
    * a warning after 10 seconds.
    *

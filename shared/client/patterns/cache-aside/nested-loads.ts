@@ -1,7 +1,7 @@
 /**
  * @module
- * Detects a `kv.cached` inside the loader of the same id, which would wait for its own caller. Two loaders that wait for
- * each other may run in different isolates, so only their long wait shows.
+ * Detects a `kv.cached` inside a loader, which must not get a stale value, and which for the same id would wait for its own
+ * caller. Two loaders that wait for each other may run in different isolates, so only their long wait shows.
  *
  * Only `AsyncLocalStorage` can tell such a call from a concurrent one after the loader's first `await`. Browsers and Workers
  * without Node.js compatibility lack it, so there a long wait is logged instead.
@@ -42,7 +42,10 @@ const sharedState = /* @__PURE__ */ isolateWide<{ context?: LoadStorage }>(
 );
 
 export interface LoadScope {
+  /** Whether the loader of the same id encloses the call. */
   readonly isNested: boolean;
+  /** Whether any loader encloses the call. */
+  readonly isInLoader: boolean;
   run<Value>(load: () => Value | PromiseLike<Value>): Promise<Value>;
   /** Warns if the call has waited suspiciously long for another caller's load. */
   onWait(waitedMs: number): void;
@@ -66,6 +69,7 @@ export function loadScope(id: string, cacheName: (() => string) | undefined): Lo
   }
   return {
     isNested: depth > 0,
+    isInLoader: enclosingLoads.length > 0,
     async run(load) {
       const currentLoad = { id, cache: cacheName?.(), isRunning: true };
       sharedState.context ??= createLoadStorage();

@@ -19,14 +19,14 @@ async function queue(count: number, { key = "", random = seededRandom(1) } = {})
   return { started, dropped };
 }
 
-it("runs two hanging refreshes, then five, and replaces them only after five minutes", async () => {
+it("runs two hanging refreshes, and replaces them only after five minutes", async () => {
   const { started } = await queue(20);
   const counts = [];
-  for (const ms of [4_999, 1, 294_999, 1]) {
+  for (const ms of [299_999, 1]) {
     await vi.advanceTimersByTimeAsync(ms);
     counts.push(started.size);
   }
-  expect(counts).toEqual([2, 5, 5, 7]);
+  expect(counts).toEqual([2, 4]);
 });
 
 it("starts one refresh for each that ends, and leaves no timer behind", async () => {
@@ -42,24 +42,27 @@ it("starts one refresh for each that ends, and leaves no timer behind", async ()
   expect(vi.getTimerCount()).toBe(0);
 });
 
-it("holds back all but 16 quick refreshes for five seconds, once per request", async () => {
-  const [request, random] = [{}, seededRandom(1)];
-  let finished = 0;
-  const refresh = async () => {
-    (await awaitTurn(request, crypto.randomUUID(), random))?.();
-    finished += 1;
-  };
-  for (let n = 0; n < 60; n += 1) {
-    void refresh();
-    await vi.advanceTimersByTimeAsync(10);
+it("drops a request's refreshes after eight turns, however long the request lasts", async () => {
+  const { started, dropped } = await queue(100);
+  for (const end of started.values()) {
+    end();
+    await vi.advanceTimersByTimeAsync(20_000);
   }
-  expect(finished).toBe(16);
-  await vi.advanceTimersByTimeAsync(5_000);
-  expect(finished).toBe(60);
+  expect([started.size, dropped.length]).toEqual([8, 92]);
+});
 
-  void refresh();
-  await vi.advanceTimersByTimeAsync(0);
-  expect(finished).toBe(61);
+it("gives a long-running job eight turns a minute", async () => {
+  const [request, random] = [{}, seededRandom(1)];
+  const startedAtS: number[] = [];
+  for (let second = 0; second < 120; second += 5) {
+    void awaitTurn(request, `${second}`, random).then((end) => {
+      if (end) startedAtS.push(second);
+      end?.();
+    });
+    await vi.advanceTimersByTimeAsync(5_000);
+  }
+  expect(startedAtS.filter((second) => second < 60)).toHaveLength(8);
+  expect(startedAtS.filter((second) => second >= 60)).toHaveLength(8);
 });
 
 it("reaches every value of a page, even if no request gets past its first two", async () => {
@@ -95,5 +98,5 @@ it("counts the refreshes of two copies of the package together", async () => {
       void copy.awaitTurn(request, `${bundle} ${id}`, seededRandom(1)).then(onTurn);
   }
   await vi.advanceTimersByTimeAsync(5_000);
-  expect(onTurn).toHaveBeenCalledTimes(5);
+  expect(onTurn).toHaveBeenCalledTimes(2);
 });

@@ -4,25 +4,24 @@
  *
  * Invariants:
  * 1. Each request has its own queue, so a hanging source delays no other request.
- * 2. A waiting refresh holds nothing. If its request ends first, a later read refreshes the value.
+ * 2. A waiting refresh holds nothing. If its request ends or has used up its turns, a later read refreshes the value.
  * 3. Turns are drawn at random. In any fixed order, the same failing values could use up the time of every request.
  */
 import { endOfTick } from "../../../kernel/batching/tick.ts";
 import { isolateWide } from "../../../kernel/isolate-wide.ts";
-import { after, type Random, type Timer } from "../../../kernel/time.ts";
+import { after, type Random } from "../../../kernel/time.ts";
+import { clock } from "../../platform/platform.ts";
 import { LOAD_MS_MAX } from "./lease.ts";
 
 /** Leaves connections free even if each loader opens two. */
 const TURNS_MAX = 2;
-/** After this long, most requests have responded, and have only 30 s to finish their refreshes. */
-const BACKLOG_MS = 5_000;
-/** The limit once refreshes have been waiting for `BACKLOG_MS`. */
-const BACKLOG_TURNS_MAX = 5;
 /**
- * Further turns wait for `BACKLOG_MS`. Each costs about two subrequests, one to the source and one to Redis, and the
- * response needs some of the Free plan's 50.
+ * Each takes two or three subrequests, to the source and to Redis. The library cannot tell when the request has responded,
+ * so half of the Free plan's 50 always remain for its own calls.
  */
-const EARLY_TURNS_MAX = 16;
+const TURNS_PER_REQUEST = 8;
+/** A request that still reads expired values after this long is a long-running job, and gets its turns again. */
+const RENEWAL_MS = 60_000;
 /** As many reads as fit into one request to Postgres. */
 const REFRESHES_PER_TURN_MAX = 32;
 const WAITING_MAX = 1_000;
@@ -41,7 +40,7 @@ const queues = /* @__PURE__ */ isolateWide(
 );
 
 /**
- * Waits until a refresh may start. Returns null if it was dropped from a full queue.
+ * Waits until a refresh may start. Returns null if it gets no turn.
  *
  * @param key waiting refreshes with the same key share a turn, so together they must need only one connection
  */
@@ -56,34 +55,28 @@ class RefreshQueue {
   /** In random order. */
   #waiting: Waiter[] = [];
   readonly #turns = new Set<object>();
-  #turnsMax = TURNS_MAX;
-  #turnsLeft = EARLY_TURNS_MAX;
-  #backlogTimer: Timer | undefined;
+  #turnsLeft = 0;
+  #renewsAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(random: Random) {
     this.#random = random;
   }
 
   add(waiter: Waiter): void {
+    const nowMs = clock();
+    if (nowMs >= this.#renewsAtMs) {
+      this.#turnsLeft = TURNS_PER_REQUEST;
+      this.#renewsAtMs = nowMs + RENEWAL_MS;
+    }
     this.#waiting.splice(Math.floor(this.#random() * (this.#waiting.length + 1)), 0, waiter);
     if (this.#waiting.length > WAITING_MAX) this.#waiting.pop()?.resolve(null);
     void endOfTick().then(() => this.#advance());
   }
 
   #advance(): void {
-    while (this.#waiting[0] && this.#turns.size < this.#turnsMax && this.#turnsLeft > 0)
+    while (this.#waiting[0] && this.#turns.size < TURNS_MAX && this.#turnsLeft > 0)
       this.#startTurn(this.#waiting[0].key);
-    if (this.#waiting.length > 0) {
-      this.#backlogTimer ??= after(BACKLOG_MS, () => {
-        this.#turnsMax = BACKLOG_TURNS_MAX;
-        this.#turnsLeft = Number.POSITIVE_INFINITY;
-        this.#advance();
-      });
-    } else {
-      this.#backlogTimer?.cancel();
-      this.#backlogTimer = undefined;
-      this.#turnsMax = TURNS_MAX;
-    }
+    if (this.#turnsLeft === 0) for (const waiter of this.#waiting.splice(0)) waiter.resolve(null);
   }
 
   #startTurn(key: string): void {
