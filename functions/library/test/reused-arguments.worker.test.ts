@@ -147,7 +147,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, connect]) => {
       const sending = { ...options, send: [{ topic: name, payload: 1 }] };
       const writes = ["a", "b"].flatMap((key) => {
         sending.idempotencyKey = `batch-${key}`;
-        options.idempotencyKey = `update-${key}`;
+        options.idempotencyKey = `kv-minute-${key}`;
         return [
           store.batch([], Object.assign(sending, { increments: [{ key }] })),
           store.update("count", (count) => (count ?? 0) + 1, options),

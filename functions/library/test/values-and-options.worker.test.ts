@@ -156,27 +156,45 @@ describe("a number or a string in place of the options", () => {
 describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
   const kv = transport();
 
-  it("`entry` has the TTL, and `update` keeps it on request", async ({ expect }) => {
+  it("`entry` has the TTL, and `update` keeps it unless told otherwise", async ({ expect }) => {
     for (const values of expiring(kv)) {
       const key = newName();
       const hoursLeft = async () =>
         Math.round(Number((await values.entry(key))?.expiresInMs) / HOUR_MS);
       await values.update(key, () => 1, { keepTtl: true, ttlMs: HOUR_MS });
-      await values.update(key, () => 2, { keepTtl: true });
+      await values.update(key, () => 2);
       await values.update(key, () => 3, { keepTtl: true, ttlMs: 5 * HOUR_MS });
       expect(await hoursLeft()).toBe(1);
-      await values.update(key, () => 4);
+      await values.update(key, () => 3, { ttlMs: 5 * HOUR_MS });
+      expect(await hoursLeft()).toBe(5);
+      await values.update(key, () => 4, { keepTtl: false });
       expect(await values.entry(key)).toStrictEqual({ value: 4, version: expect.any(String) });
+    }
+  });
+
+  it("a write that would soon forget the caller's own key rejects it", async ({ expect }) => {
+    for (const values of [...expiring(kv), kv.items]) {
+      const [key, options] = [newName(), { idempotencyKey: "payment-1" }];
+      await values.set(key, 1);
+      const ifUnchanged = await values.entry(key);
+      for (const write of [
+        () => values.set(key, 2, options),
+        () => values.set(key, 2, { ...options, ifUnchanged }),
+        () => values.update(key, () => 2, options),
+        () => values.delete(key, options),
+      ])
+        await expect(write()).rejects.toThrow("pass your own key to a store's batch or increment");
+      expect(await values.get(key)).toBe(1);
     }
   });
 
   it("errors use the caller's terms", async ({ expect }) => {
     const store = kv.store(newName());
-    await store.set("a", 1, { idempotencyKey: "k" });
+    await store.set("a", 1, { idempotencyKey: "kv-minute-k" });
     const failures = await Promise.all(
       [
         store.set("a", 2, { ifAbsent: true }),
-        store.set("a", 2, { idempotencyKey: "k" }),
+        store.set("a", 2, { idempotencyKey: "kv-minute-k" }),
         store.set("a", "x".repeat(300_000)),
       ].map((call) => call.catch(({ message }) => message)),
     );

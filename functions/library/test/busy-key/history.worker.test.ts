@@ -199,7 +199,7 @@ it.for(["store", "ring", "quorum", "shards", "items"] as const)(
       await link.applied;
       await run(direct, "read");
     }
-    expect(await run(direct, "set", "witness")).toBe("done");
+    expect(await run(direct, "set", "kv-minute-witness")).toBe("done");
     // A stalled machine may need a second attempt, whose deadline is twice as long.
     const evictable = scheduler.wait(2 * FIRST_ATTEMPT_TIMEOUT_MS + RESULT_MARGIN_MS);
 
@@ -218,7 +218,7 @@ it.for(["store", "ring", "quorum", "shards", "items"] as const)(
     await Promise.all(Array.from({ length: CALLERS }, keepBusy));
     // If the key still remembered the witness, which is newer than the held writes, this would be a mismatch.
     await expect(
-      direct.set(key, "other", { idempotencyKey: "witness", ifVersion: "none" }),
+      direct.set(key, "other", { idempotencyKey: "kv-minute-witness", ifVersion: "none" }),
     ).rejects.toMatchObject({ code: "precondition_failed" });
 
     for (const { kind, link, outcome } of held) {

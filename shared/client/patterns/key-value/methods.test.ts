@@ -53,11 +53,11 @@ describe("`update`", () => {
       "another API key": { service: { key: "other" } },
       "another service binding": { service: { fetch: (url) => fetch(url) } },
       "another TTL": { options: { ttlMs: 5 } },
-      "another keepTtl": { options: { keepTtl: true } },
+      "another keepTtl": { options: { keepTtl: false } },
       "another replica": { options: { read: "any" } },
       "another deadline": { options: { deadlineMs: 5_000 } },
       "a lock": { both: { held: { proof: "main/a/1" } } },
-      "an idempotency key": { both: { idempotencyKey: "a" } },
+      "an idempotency key": { both: { idempotencyKey: "kv-minute-a" } },
       "a TTL that has passed": { both: { ttlMs: 0 } },
     }),
   )("shares no write with %s", async ([, difference], { expect }) => {
