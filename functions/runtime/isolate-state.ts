@@ -95,18 +95,10 @@ export function createIsolate(
 
 function createKeyring({ apiKeys }: Config): Keyring | null {
   if (apiKeys === null) return null;
-  const isOnlyTenant = new Set(apiKeys.map(({ tenant }) => tenant)).size === 1;
   const principals = new Map(
-    apiKeys.map(({ id, sha256, tenant, scopes, localScopes = [] }) => [
+    apiKeys.map(({ id, sha256, tenant, scopes }) => [
       sha256,
-      {
-        keyId: id,
-        tenant,
-        scopes: expandScopes([...scopes, ...localScopes], { isOnlyTenant }),
-        // Access to other tenants requires an explicit `operator` scope. The `admin` scope does not grant it, even if
-        // all API keys belong to one tenant, because other tenants can have data without having an API key.
-        isForAnyTenant: scopes.includes("operator"),
-      },
+      { keyId: id, tenant, scopes: expandScopes(scopes) },
     ]),
   );
   const verified = boundedCache<never>({ entriesMax: VERIFIED_KEYS_MAX, ttlMs: VERIFIED_TTL_MS });

@@ -8,7 +8,8 @@ import { pattern } from "../http/mountable-routes.ts";
 import { sessionStoreRoutes } from "./http/routes.ts";
 
 /**
- * The routes that create, read and update sessions. Browsers call most of them with their cookie, and your backend calls the rest.
+ * The routes that create, read and update sessions. A browser's cookie opens its cart, its devices and its sign-out. The rest
+ * is for your backend, so never let `caller` give a visitor a scope.
  *
  * @example
  * app.route("/session-store", sessionStore());

@@ -4,23 +4,17 @@
  * an API key.
  */
 import { type Context, Hono, type MiddlewareHandler } from "hono";
-import { hasScope, isPatternId } from "../../shared/config/scopes-and-tenants.ts";
+import { isPatternId } from "../../shared/config/scopes-and-tenants.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { MANIFEST_PATH, type Manifest } from "../../shared/tooling.ts";
 import { VERSION } from "../../shared/version.ts";
 import { backupRoutes } from "../backup-routes.ts";
 import type { AppEnv } from "../http/app-env.ts";
-import {
-  type CredentialSpec,
-  type Endpoint,
-  type EndpointSpec,
-  mapSpec,
-  withPrefix,
-} from "../http/endpoint.ts";
+import { type Endpoint, mapSpec, withPrefix } from "../http/endpoint.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { callerByKey, toHono } from "../http/hono-routes.ts";
 import { listRoutes } from "../http/not-found.ts";
-import { missingScope, notFound, toProblem } from "../http/problems/common-problems.ts";
+import { notFound, toProblem } from "../http/problems/common-problems.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import { ErrorReply } from "../http/problems/problem.ts";
 import { respond, toErrorResult } from "../http/respond.ts";
@@ -40,25 +34,12 @@ const requireApiKey: MiddlewareHandler<AppEnv> = async (c, next) => {
   return caller instanceof ErrorReply ? respond(c, toErrorResult(c, caller)) : await next();
 };
 
-/**
- * Adapts an endpoint for the tooling mount. A ticket is not accepted instead of an API key. A session cookie is
- * accepted only together with a key that has the scope and belongs to the session's tenant. Otherwise any key, even a
- * public one, would let users edit their own session data.
- */
-function withApiKeyRequired(endpoint: Endpoint): Endpoint {
-  return mapSpec(endpoint, requireApiKeyInSpec);
-}
-
-function requireApiKeyInSpec({ guest: _, credential, ...spec }: EndpointSpec): EndpointSpec {
-  if (credential === undefined) return spec;
-  const scope = spec.mutates ? "write" : "read";
-  const admit: CredentialSpec["admit"] = (incoming) => {
-    const caller = incoming.caller();
-    if (caller instanceof ErrorReply) return caller;
-    if (!hasScope(caller.scopes, scope, spec.operation)) return missingScope(scope, incoming);
-    return credential.admit(incoming, caller.tenant);
-  };
-  return { ...spec, credential: { ...credential, admit } };
+/** Neither a ticket nor a session cookie stands in for the scope of an API key here. */
+function withScopeRequired(endpoint: Endpoint): Endpoint {
+  return mapSpec(endpoint, ({ guest: _, ...spec }) => ({
+    ...spec,
+    scope: spec.scope ?? (spec.mutates ? "write" : "read"),
+  }));
 }
 
 export function toolingRoutes(patterns: readonly Pattern<string>[]): Hono<AppEnv> {
@@ -83,7 +64,7 @@ export function toolingRoutes(patterns: readonly Pattern<string>[]): Hono<AppEnv
       return respond(c, toErrorResult(c, notFound(advice)));
     })
     .get(MANIFEST_PATH, (c) => manifestResponse(c, [...byId.keys()].filter(isPatternId)))
-    .route("/", toHono(endpoints.map(withApiKeyRequired)));
+    .route("/", toHono(endpoints.map(withScopeRequired)));
 }
 
 /** Responds with the manifest. It is not an endpoint, because any valid key may read it, whatever its scopes. */

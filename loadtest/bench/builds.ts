@@ -72,7 +72,7 @@ export async function startWorker(
 ): Promise<HostedWorker & { readonly instance: string }> {
   const instance = `bench-${randomBytes(4).toString("hex")}`;
   const sha256 = createHash("sha256").update(stack.key).digest("hex");
-  const scopes = ["read", "write", "admin"];
+  const scopes = ["read", "write", "admin", "operator"];
   const bindings = {
     INSTANCE: instance,
     UPSTASH_REDIS_REST_URL: stack.redis.main.url,

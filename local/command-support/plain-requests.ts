@@ -17,7 +17,7 @@ export interface Call<Data = unknown> {
   readonly body?: unknown;
   readonly idempotencyKey?: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** A cookie as `name=value`, which is sent instead of the API key, as a browser would. */
+  /** A cookie as `name=value`, which is sent with an `Origin` and the API key, as a backend would. */
   readonly cookie?: string;
   /** Carries the response type only, and is never set. */
   readonly data?: Data;

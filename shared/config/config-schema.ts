@@ -40,8 +40,6 @@ export const ApiKeys = z
       sha256: Sha256,
       tenant: Instance,
       scopes: Scopes,
-      // Only in the keys that are generated for tests and local development: see `LOCAL_KEY_RIGHTS`.
-      localScopes: z.array(z.literal("line-streams:write")).optional(),
       pattern: NoPatterns,
       patterns: NoPatterns,
     }),

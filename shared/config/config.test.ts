@@ -233,6 +233,7 @@ describe("the configuration", () => {
     [{ scopes: ["leaderboard"] }, "scopes.0 is malformed: it must be one of"],
     [{ scopes: ["leaderboard:operator"] }, "scopes.0 is malformed: it must be one of"],
     [{ scopes: ["read", "leaderboard:read"] }, "scopes is malformed: either all scopes"],
+    [{ scopes: ["read", "line-streams:write"] }, "scopes is malformed: either all scopes"],
     [{ patterns: ["leaderboard"] }, "patterns is malformed: to limit a key"],
     [{ patterns: [] }, "patterns is malformed: to limit a key"],
     [{ pattern: "leaderboard" }, "pattern is malformed: to limit a key"],

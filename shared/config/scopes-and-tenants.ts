@@ -27,6 +27,9 @@ export const TENANT_SCOPES = ["read", "write", "admin"] as const;
  */
 export type KeyScope = Scope | `${string}:${(typeof TENANT_SCOPES)[number]}`;
 
+/** The scope with which a batch can send through mounted routes that do not include those of the topics. */
+export const SEND_SCOPE = "line-streams:write";
+
 /** Not derived from `PATTERNS`, because every Worker would then bundle the descriptions of all ten patterns. */
 const PATTERN_SCOPE =
   /^(?:bloom-sstable|cache-aside|coordinator-ring|distributed-lock|leaderboard|line-streams|quorum-consistency|rate-limiting|session-store|sharding-replica):(?:read|write|admin)$/;
@@ -49,10 +52,11 @@ export function isPatternScope(scope: string): boolean {
 
 /**
  * Whether restricted and unrestricted scopes are mixed. Such a list is misleading: `["read", "leaderboard:read"]` looks
- * restricted, but would allow reading everything.
+ * restricted, but would allow reading everything. The exception is `SEND_SCOPE`, which adds something to `write`.
  */
 export function hasMixedScopes(scopes: readonly string[]): boolean {
-  return scopes.some(isPatternScope) && !scopes.every(isPatternScope);
+  const others = scopes.includes("write") ? scopes.filter((one) => one !== SEND_SCOPE) : scopes;
+  return others.some(isPatternScope) && !others.every(isPatternScope);
 }
 
 /** @param operation `pattern.verb`, as an endpoint declares it */
@@ -62,24 +66,7 @@ export function hasScope(scopes: ReadonlySet<string>, scope: Scope, operation: s
 
 export const SCOPES_DEFAULT: readonly Scope[] = ["read", "write"];
 
-/**
- * Maps each operator scope to the scope that implies it in a single-tenant deployment, where no other tenant can be
- * affected.
- */
-export const SINGLE_TENANT_EQUIVALENTS: ReadonlyMap<Scope, Scope> = new Map([
-  ["operator", "admin"],
-  ["operator:read", "read"],
-]);
-
-/** Returns the given scopes plus all scopes that they imply. */
-export function expandScopes(
-  scopes: readonly KeyScope[],
-  { isOnlyTenant }: { readonly isOnlyTenant: boolean },
-): ReadonlySet<KeyScope> {
-  const expandedScopes = new Set(scopes);
-  for (const [scope, equivalent] of isOnlyTenant ? SINGLE_TENANT_EQUIVALENTS : []) {
-    if (expandedScopes.has(equivalent)) expandedScopes.add(scope);
-  }
-  if (expandedScopes.has("operator")) expandedScopes.add("operator:read");
-  return expandedScopes;
+/** Returns the given scopes, plus `operator:read` if they include `operator`. */
+export function expandScopes(scopes: readonly KeyScope[]): ReadonlySet<KeyScope> {
+  return new Set(scopes.includes("operator") ? [...scopes, "operator:read"] : scopes);
 }

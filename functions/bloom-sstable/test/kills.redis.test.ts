@@ -24,7 +24,9 @@ let workers: WorkerProcesses;
 beforeAll(async () => {
   const { url, token } = inject("redis");
   const sha256 = createHash("sha256").update(KEY).digest("hex");
-  const apiKeys = [{ id: "k", sha256, tenant: "t", scopes: ["read", "write", "admin"] }];
+  const apiKeys = [
+    { id: "k", sha256, tenant: "t", scopes: ["read", "write", "admin", "operator"] },
+  ];
   const bindings = {
     INSTANCE: `kills-${Date.now()}`,
     UPSTASH_REDIS_REST_URL: url,

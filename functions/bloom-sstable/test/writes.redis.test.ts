@@ -44,7 +44,9 @@ const createDriver = (kind: "put" | "increment"): WriteDriver => ({
         await next();
       })
       .route("/", toHono(bloomSstableRoutes));
-    const app = createMountableApp(routes, { caller: () => ({ tenant: "test" }) });
+    const app = createMountableApp(routes, {
+      caller: () => ({ tenant: "test", scopes: ["read", "write"] }),
+    });
     const increment = async () => {
       const key = crypto.randomUUID();
       return {

@@ -42,7 +42,7 @@ describe("a fresh database", () => {
 
 describe("an app with two instances", () => {
   it("does not mix their outboxes", async ({ expect }) => {
-    const app = cacheAside({ caller: () => ({ tenant: "test" }) });
+    const app = cacheAside({ caller: () => ({ tenant: "test", scopes: ["read", "write"] }) });
     const works: Promise<unknown>[] = [];
     const context = { waitUntil: (work: Promise<unknown>) => works.push(work) };
     const instances = ["one", "two"].map((INSTANCE) => ({ ...envOf(stores), INSTANCE }));

@@ -61,7 +61,7 @@ export function envOf({ redis, postgres }: StoreAddresses) {
     UPSTASH_REDIS_REST_TOKEN: redis.token,
     ...(postgres === undefined ? {} : { DATABASE_URL: postgres.databaseUrl }),
     API_KEYS: JSON.stringify([
-      keyOf(KEY, ["read", "write", "admin"]),
+      keyOf(KEY, ["read", "write", "admin", "operator"]),
       keyOf(READING_KEY, ["read"]),
     ]),
   });

@@ -11,10 +11,10 @@ import { useStarted } from "../../../local/testing/stores/use-test-stores.ts";
 import { createClient } from "../../../shared/client/index.ts";
 import { WAIT_MS } from "./in-browser.ts";
 
-/** The scopes of each API key. All belong to `main`, so `admin` implies `operator` without listing it. */
+/** The scopes of each API key. All belong to `main`. */
 const KEYS = {
   operator: ["read", "write", "admin", "operator"],
-  admin: ["read", "write", "admin"],
+  admin: ["read", "write", "admin", "operator:read"],
   writer: ["line-streams:read", "line-streams:write"],
   reader: ["read"],
 };

@@ -143,7 +143,7 @@ describe("tenants in the console", { tags: "browser" }, () => {
   });
 
   it.for([
-    ["an implied operator scope", "admin", undefined, [], [ALERTING_GROUP]],
+    ["a key that may only monitor other tenants", "admin", undefined, [], [ALERTING_GROUP]],
     ["a key that cannot read the metrics", "writer", undefined, [], []],
     ["--tenant", "operator", { tenant: "org:north" }, ["north"], []],
   ] as const)("stays in one tenant with %s", async ([, key, pinned, topics, groups]) => {

@@ -81,13 +81,22 @@ describe("the OpenAPI document", () => {
     ]);
   });
 
-  it("needs only the cookie for calls of browsers", async ({ expect }) => {
+  it("needs only the cookie for calls of browsers, and also a key for those of backends", async ({
+    expect,
+  }) => {
     const byCookie = operations(await published()).filter(({ operation }) =>
       operation.security.some((one) => Object.keys(Object(one)).includes("sessionCookie")),
     );
     expect(byCookie.length).toBeGreaterThan(5);
+    const scopes: Record<string, string> = {
+      "session-store.read": "read",
+      "session-store.patch": "write",
+      "session-store.rotate": "write",
+    };
     for (const { path, operation } of byCookie) {
-      expect([path, operation.security]).toEqual([path, [{ sessionCookie: [] }]]);
+      const scope = scopes[operation.operationId];
+      const needed = { sessionCookie: [], ...(scope && { apiKey: [scope] }) };
+      expect([path, operation.security]).toEqual([path, [needed]]);
       expect(Object.keys(operation.responses)).toEqual(expect.arrayContaining(["401", "503"]));
     }
   });

@@ -4,7 +4,6 @@
  */
 import type { RouterRoute } from "hono/types";
 import * as z from "zod";
-import { SINGLE_TENANT_EQUIVALENTS } from "../../../shared/config/scopes-and-tenants.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { VERSION } from "../../../shared/version.ts";
 import type { EndpointSpec } from "../endpoint.ts";
@@ -82,7 +81,7 @@ export function openApiDocument(endpoints: readonly MountedEndpoint[]): OpenApiD
           type: "http",
           scheme: "bearer",
           description:
-            "An API key of this deployment with all the scopes of one of the operation's security requirements. A scope such as `leaderboard:read` applies only to that pattern's operations. `admin` can replace `operator`, and `read` can replace `operator:read`, only while all keys belong to one tenant. A key with the `operator` scope can use its other scopes in any tenant by sending the `Kv-Tenant` header",
+            "An API key of this deployment with all the scopes of one of the operation's security requirements. A scope such as `leaderboard:read` applies only to that pattern's operations. A key with the `operator` scope can use its other scopes in any tenant by sending the `Kv-Tenant` header",
         },
         ticket: {
           type: "apiKey",
@@ -96,7 +95,7 @@ export function openApiDocument(endpoints: readonly MountedEndpoint[]): OpenApiD
           in: "cookie",
           name: "__Host-sid",
           description:
-            "The session cookie. On `http://localhost` its name is `sid`. Calls that change something also need a matching `Origin` header.",
+            "The session cookie. On `http://localhost` its name is `sid`. Calls that change something also need a matching `Origin` header. If a call also needs an API key, the session must belong to that key's tenant.",
         },
       },
     },
@@ -119,12 +118,10 @@ function findTag({ operation }: EndpointSpec): string {
 
 function buildSecurity(spec: EndpointSpec): Record<string, string[]>[] {
   const { scope, additionalScope, credential, guest } = spec;
-  if (credential !== undefined) return [{ [credential.scheme]: [] }];
-  if (scope === null) return [];
-  const singleTenantScope = SINGLE_TENANT_EQUIVALENTS.get(scope);
+  const cookie = credential && { [credential.scheme]: [] };
+  if (scope === null) return cookie === undefined ? [] : [cookie];
   return [
-    ...(singleTenantScope === undefined ? [] : [{ apiKey: [singleTenantScope] }]),
-    { apiKey: additionalScope === undefined ? [scope] : [scope, additionalScope] },
+    { apiKey: additionalScope === undefined ? [scope] : [scope, additionalScope], ...cookie },
     ...(guest === undefined ? [] : [{ [guest.scheme]: [] }]),
   ];
 }

@@ -2,11 +2,7 @@
  * @module
  * Error responses that any endpoint can return. Pattern-specific ones are in each pattern's `http/problems.ts`.
  */
-import {
-  isKeyScope,
-  type Scope,
-  SINGLE_TENANT_EQUIVALENTS,
-} from "../../../shared/config/scopes-and-tenants.ts";
+import { isKeyScope, type Scope } from "../../../shared/config/scopes-and-tenants.ts";
 import { RETRY_TIME_MIN_MS } from "../../../shared/kernel/attempts.ts";
 import { type Outcome, STORE_DOWN, UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { Deps } from "../../runtime/deps.ts";
@@ -119,7 +115,7 @@ function brokenEncoding(): ErrorReply {
 }
 
 export function unauthorized(
-  kind: Exclude<Authentication["kind"], "known">,
+  kind: Exclude<Authentication["kind"], "known"> | "cookie_only",
   authorization = "",
 ): ErrorReply {
   const detail = {
@@ -128,6 +124,8 @@ export function unauthorized(
     unknown:
       "This API key is not valid for this deployment. Check the URL and the key; the local stack prints both when it starts.",
     unauthenticated: "You are not authenticated. Sign in first.",
+    cookie_only:
+      "A session cookie alone cannot read, change or rotate a session. Make this call from your backend, with its API key and the browser's cookie. A browser reads its cart with GET /session-store/session/cart.",
   }[kind];
   const headers = { "WWW-Authenticate": 'Bearer realm="edge-kv-patterns"' };
   return new ErrorReply({
@@ -147,13 +145,9 @@ export function missingScope(scope: Scope, { isByKey }: Pick<IncomingCall, "isBy
     ? "To grant it, return it in the scopes from the `caller` option of the app that mounts these routes."
     : "Add it to your key's entry in API_KEYS, or use another key.";
   const needed = isMounted ? "the scope" : "an API key with the scope";
-  const singleTenantScope = SINGLE_TENANT_EQUIVALENTS.get(scope);
-  const explanation =
-    singleTenantScope &&
-    `The call affects all tenants, so "${singleTenantScope}" is enough only while there is a single tenant. `;
   // @error missing_scope: The caller lacks the scope that `detail` names. Use a key that has it, or grant it in
   //   `API_KEYS` or the `caller` option of mounted routes.
-  const detail = `This call needs ${needed} "${scope}". ${explanation ?? ""}${remedy}`;
+  const detail = `This call needs ${needed} "${scope}". ${remedy}`;
   return new ErrorReply({ status: 403, code: "missing_scope", title: "Missing scope", detail });
 }
 

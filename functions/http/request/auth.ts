@@ -18,10 +18,6 @@ export interface Principal {
    * patterns.
    */
   readonly scopes: ReadonlySet<KeyScope>;
-  /**
-   * Set for an API key that explicitly lists `operator`. With `Kv-Tenant`, it can use its other scopes in any tenant.
-   */
-  readonly isForAnyTenant?: boolean;
 }
 
 export const VERIFIED_KEYS_MAX = 1_000;

@@ -7,7 +7,6 @@ import {
   expandScopes,
   MAIN_TENANT,
   SCOPES,
-  SCOPES_DEFAULT,
   type Scope,
 } from "../../../shared/config/scopes-and-tenants.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
@@ -16,14 +15,15 @@ import type { Authentication, Principal } from "./auth.ts";
 export interface Caller {
   /**
    * For a multi-tenant app: each tenant has its own names and keys, and cannot see another's. 1 to 128 characters of
-   * `A-Z a-z 0-9 . _ ~ : @ -`. Default `main`, as for API keys. `undefined` is rejected, because it means that the tenant is unknown.
+   * `A-Z a-z 0-9 . _ ~ : @ -`. Default: the tenant of the `session({ tenant })` in front of the routes, or else `main`.
+   * `undefined` is rejected, because it means that the tenant is unknown.
    */
   readonly tenant?: string;
   /**
-   * What the caller may do. Default: `read` and `write`. `admin` may also delete the tenant's data. `operator` may change
-   * nodes and shards and delete the data of all tenants; `admin` includes it in an app that names no tenant.
+   * What the caller may do. `read` and `write` cover all of the tenant's data in these routes, not only the caller's own.
+   * `admin` may delete it. `operator` may change nodes and shards and delete the data of all tenants.
    */
-  readonly scopes?: readonly Scope[] | undefined;
+  readonly scopes: readonly Scope[];
 }
 
 export interface MountOptions {
@@ -36,20 +36,25 @@ export interface MountOptions {
 
 /**
  * @param caller the result of the app's `caller` option. Any falsy value means unauthenticated, because the compiler
- * cannot check expressions such as `c.get("user") && { tenant }`
+ * cannot check expressions such as `c.get("user") && { scopes }`
+ * @param hostTenant the tenant of the check in front of the routes: see `checkedTenants`
  */
-export function toAuthentication(caller: Caller | null): Authentication {
+export function toAuthentication(
+  caller: Caller | null,
+  hostTenant: string | null = MAIN_TENANT,
+): Authentication {
   if (!caller) return { kind: "unauthenticated" };
   if (typeof caller !== "object") {
     throw new TypeError(`\`caller\` must return { tenant, scopes } or null, not ${caller}`);
   }
-  return { kind: "known", principal: toPrincipal(caller) };
+  if ("tenant" in caller) return { kind: "known", principal: toPrincipal(caller) };
+  if (hostTenant === null) return { kind: "unauthenticated" };
+  return { kind: "known", principal: toPrincipal({ tenant: hostTenant, scopes: caller.scopes }) };
 }
 
 /** @throws TypeError if the tenant or a scope is invalid */
 export function toPrincipal(caller: Caller): Principal {
-  const isOnlyTenant = !("tenant" in caller);
-  const tenant = isOnlyTenant ? MAIN_TENANT : caller.tenant;
+  const tenant = "tenant" in caller ? caller.tenant : MAIN_TENANT;
   // App variables often have the type `any`. A caller without a tenant must not get the data of `main`, or of a tenant
   // called "undefined".
   if (typeof tenant !== "string" || !PLAIN_NAME.test(tenant)) {
@@ -57,11 +62,11 @@ export function toPrincipal(caller: Caller): Principal {
       `the tenant must be a string of 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -, not ${JSON.stringify(tenant)}`,
     );
   }
-  const { scopes = SCOPES_DEFAULT } = caller;
+  const { scopes } = caller;
   if (!Array.isArray(scopes) || !scopes.every((scope) => SCOPES.includes(scope))) {
     throw new TypeError(
-      `the scopes must be a list of ${SCOPES.join(", ")}, not ${JSON.stringify(scopes)}`,
+      `the scopes must be a list of ${SCOPES.join(", ")}, not ${JSON.stringify(scopes)}. Return what the caller may do, such as { scopes: ["read"] }`,
     );
   }
-  return { keyId: tenant, tenant, scopes: expandScopes(scopes, { isOnlyTenant }) };
+  return { keyId: tenant, tenant, scopes: expandScopes(scopes) };
 }

@@ -43,7 +43,12 @@ describe("mounted routes", () => {
         await c.req.json();
         await next();
       })
-      .route("/game", createMountableApp(routes, { caller: () => ({ tenant: "shop" }) }));
+      .route(
+        "/game",
+        createMountableApp(routes, {
+          caller: () => ({ tenant: "shop", scopes: ["read", "write"] }),
+        }),
+      );
     const reply = await app.request("/game/scores", post);
     expect([reply.status, await reply.text()]).toEqual([200, `shop ${SCORE}`]);
   });
@@ -51,7 +56,7 @@ describe("mounted routes", () => {
   it("find their prefix when Hono has lost the base path of a nested app", async ({ expect }) => {
     const inner = new Hono().route(
       "/:shop/game",
-      createMountableApp(routes, { caller: () => ({}) }),
+      createMountableApp(routes, { caller: () => ({ scopes: ["read", "write"] }) }),
     );
     const app = new Hono().basePath("/api");
     // As `route()` copies them in Hono 4.11.
@@ -62,11 +67,11 @@ describe("mounted routes", () => {
   it("use the names of the API keys' default tenant, unless the app names another", async ({
     expect,
   }) => {
-    const app = createMountableApp(routes, { caller: () => ({}) });
+    const app = createMountableApp(routes, { caller: () => ({ scopes: ["read", "write"] }) });
     expect(await (await app.request("/scores", post)).text()).toBe(`main ${SCORE}`);
   });
 
-  it("let an admin reach beyond a tenant only if the app names none", async ({ expect }) => {
+  it("let only an operator reach beyond a tenant", async ({ expect }) => {
     const empty = async (caller: Caller) => {
       const reply = await createMountableApp(routes, { caller: () => caller }).request(
         "/empty",
@@ -74,9 +79,8 @@ describe("mounted routes", () => {
       );
       return [reply.status, await reply.text()];
     };
-    expect(await empty({ scopes: ["admin"] })).toEqual([200, "main"]);
     expect(await empty({ tenant: "shop", scopes: ["operator"] })).toEqual([200, "shop"]);
-    const [status, problem] = await empty({ tenant: "shop", scopes: ["admin"] });
+    const [status, problem] = await empty({ scopes: ["admin"] });
     expect(status).toBe(403);
     expect(problem).toContain("the scopes from the `caller` option");
   });
@@ -108,7 +112,9 @@ describe("mounted routes", () => {
   it("reject a caller whose tenant is unknown to the app", async ({ expect }) => {
     const faults: unknown[] = [];
     // Like an app that forgot to add `session()` first: its variables have the type `any`.
-    const app = createMountableApp(routes, { caller: (c) => ({ tenant: c.get("user")?.shop }) });
+    const app = createMountableApp(routes, {
+      caller: (c) => ({ tenant: c.get("user")?.shop, scopes: ["read", "write"] }),
+    });
     app.onError((error, c) => {
       faults.push(error.message);
       return c.text("", 500);
@@ -131,7 +137,7 @@ describe("mounted routes", () => {
     expect(await answer(undefined)).toEqual([401, expect.any(String)]);
     expect(await answer(false)).toEqual([401, expect.any(String)]);
     expect(await answer("ann")).toEqual([500, expect.stringMatching(/^`caller` must return /)]);
-    for (const scopes of ["write", ["writes"]]) {
+    for (const scopes of [undefined, "write", ["writes"]]) {
       const output = expect.stringMatching(/^the scopes must be a list of read, write, /);
       expect(await answer({ ...tenant, scopes })).toEqual([500, output]);
     }

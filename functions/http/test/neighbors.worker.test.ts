@@ -74,7 +74,7 @@ afterEach(() => vi.restoreAllMocks());
 describe("another tenant is served", () => {
   it("beside cookies full of spaces", async ({ expect }) => {
     const headers = { Cookie: `__Host-sid=a${" ".repeat(60_000)}b`, Authorization: "" };
-    const visits = Array.from({ length: 50 }, () => call("/session-store/session", { headers }));
+    const visits = Array.from({ length: 50 }, () => call("/session-store/sessions", { headers }));
     expect(await quietWork()).toEqual(SERVED);
     for (const { status } of await Promise.all(visits)) expect(status).toBe(401);
   });

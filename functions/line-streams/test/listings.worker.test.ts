@@ -66,8 +66,10 @@ describe.for(LISTS)("GET %s", (list) => {
     const API_KEYS = JSON.stringify([{ ...key, scopes: scopes.split(" ") }]);
     const init = { headers: { Authorization: `Bearer ${inject("apiKey")}` } };
     for (const mount of ["", "/_kv"]) {
-      const path = `${mount}/line-streams/topics/${topic}/${list}`;
-      expect((await app.request(path, init, { ...env, API_KEYS }, CONTEXT)).status).toBe(status);
+      for (const payloads of [list, "groups/g/dead-letters"]) {
+        const path = `${mount}/line-streams/topics/${topic}/${payloads}`;
+        expect((await app.request(path, init, { ...env, API_KEYS }, CONTEXT)).status).toBe(status);
+      }
     }
   });
 

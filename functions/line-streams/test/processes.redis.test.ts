@@ -36,7 +36,9 @@ let workers: WorkerProcesses;
 
 beforeAll(async () => {
   const sha256 = createHash("sha256").update(KEY).digest("hex");
-  const apiKeys = [{ id: "k", sha256, tenant: "t", scopes: ["read", "write", "admin"] }];
+  const apiKeys = [
+    { id: "k", sha256, tenant: "t", scopes: ["read", "write", "admin", "operator"] },
+  ];
   const bindings = {
     INSTANCE: "i",
     UPSTASH_REDIS_REST_URL: redis.url,

@@ -164,7 +164,7 @@ describe("the alert", () => {
   }) => {
     const { call, send, alarms } = isolateOf("stranger", { SESSION_SECRETS: "" });
     const headers = { Authorization: "", Cookie: "session=a; __Host-session=a" };
-    const { code } = await call("/session-store/session", { headers });
+    const { code } = await call("/session-store/sessions", { headers });
     expect([code, await alarms()]).toEqual(["not_configured", QUIET]);
     await send("POST", "/session-store/sessions", { userId: "ann" });
     expect(await alarms()).toEqual([expect.stringContaining("not_configured")]);
@@ -363,7 +363,7 @@ describe("monitoring() in a custom Worker", () => {
     const [path, wrong, labels] = one;
     const policy = { name: "a", algorithm: "gcra", limit: 9, windowMs: 1_000, burst: 9 } as const;
     const app = new Hono()
-      .route("/", monitoring({ caller: () => ({}) }))
+      .route("/", monitoring({ caller: () => ({ scopes: ["operator:read"] }) }))
       .get("/limited", rateLimit({ policies: [{ ...policy, onError: "closed" }] }), (c) =>
         c.text(""),
       )
@@ -386,7 +386,10 @@ describe("monitoring() in a custom Worker", () => {
     expect,
   }) => {
     const own = { ...envOf("own"), API_KEYS: "", DATABASE_URL: "" };
-    const app = new Hono().route("/", monitoring({ caller: () => ({}) }));
+    const app = new Hono().route(
+      "/",
+      monitoring({ caller: () => ({ scopes: ["operator:read"] }) }),
+    );
     app.get("/health", (c) => c.text("mine"));
     const get = (path: string) => app.request(path, { headers: withLongDeadline() }, own);
     expect([await (await get("/health")).text(), (await get("/health/ready")).status]).toEqual([

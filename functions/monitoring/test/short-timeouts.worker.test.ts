@@ -28,8 +28,8 @@ const limited = (onError: OnError) =>
 const SDK = { user: () => "ann", limiter: Ratelimit.fixedWindow(1_000, "1 s"), timeout: 50 };
 
 const app = new Hono()
-  .route("/", monitoring({ caller: () => ({}) }))
-  .route("/http", leaderboard({ caller: () => ({}) }))
+  .route("/", monitoring({ caller: () => ({ scopes: ["operator:read"] }) }))
+  .route("/http", leaderboard({ caller: () => ({ scopes: ["read", "write"] }) }))
   .use("/open", limited("open"))
   .use("/closed", limited("closed"))
   .use("/sdk-open", upstashRateLimit(SDK))

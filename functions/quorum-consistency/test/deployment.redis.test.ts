@@ -28,7 +28,7 @@ beforeAll(async () => {
     UPSTASH_REDIS_REST_TOKEN: inject("redis").token,
     REDIS_NODES: JSON.stringify(voters),
     API_KEYS: JSON.stringify([
-      { id: "k", sha256, tenant: "t", scopes: ["read", "write", "admin"] },
+      { id: "k", sha256, tenant: "t", scopes: ["read", "write", "admin", "operator"] },
     ]),
   };
   workers = await startWorkerProcesses(bindings, [{}]);

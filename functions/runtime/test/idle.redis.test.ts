@@ -21,7 +21,12 @@ let stack: ObservedStack;
 
 beforeAll(async () => {
   const sha256 = createHash("sha256").update(KEY).digest("hex");
-  const key = { id: "test", sha256, tenant: "test", scopes: ["read", "write", "admin"] };
+  const key = {
+    id: "test",
+    sha256,
+    tenant: "test",
+    scopes: ["read", "write", "admin", "operator"],
+  };
   stack = await startObservedStack({
     entry: new URL("./observed-worker.ts", import.meta.url),
     bindings: {

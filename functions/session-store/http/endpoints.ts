@@ -40,7 +40,10 @@ const STORE_PROBLEMS = { 503: ["redis_unavailable"], 504: ["deadline"] } as cons
 const READ_PROBLEMS = { 401: ["no_session"], ...STORE_PROBLEMS } as const;
 const WRITE_PROBLEMS = { ...READ_PROBLEMS, 403: ["bad_origin"] } as const;
 
-/** The caller needs the session cookie, and no API key. */
+/**
+ * The session cookie alone opens these routes, so a visitor can call them at will. They must neither reveal nor change
+ * the session's fields, which the server trusts.
+ */
 const COOKIE_AUTH = { scope: null, credential: SESSION_COOKIE } as const;
 
 export const CREATE = {
@@ -75,8 +78,9 @@ export const CREATE = {
 export const READ = {
   operation: "session-store.read",
   isMain: true,
-  summary: "Read the session",
-  ...COOKIE_AUTH,
+  summary: "Read the session. Call it from your backend, with the browser's cookie",
+  scope: "read",
+  credential: SESSION_COOKIE,
   mutates: false,
   replies: {
     200: {
@@ -91,8 +95,9 @@ export const READ = {
 export const PATCH = {
   operation: "session-store.patch",
   isMain: true,
-  summary: "Update some fields of the session, leaving the others unchanged",
-  ...COOKIE_AUTH,
+  summary: "Update some fields of the session, leaving the others unchanged. For your backend",
+  scope: "write",
+  credential: SESSION_COOKIE,
   mutates: true,
   body: PatchBody,
   example: { set: { theme: "light" } },
@@ -132,8 +137,10 @@ export const END = {
 
 export const ROTATE = {
   operation: "session-store.rotate",
-  summary: "Rotate the session cookie",
-  ...COOKIE_AUTH,
+  summary: "Rotate the session cookie. Call it from your backend, and forward the new cookie",
+  // Otherwise a thief could replace a stolen cookie, and its owner's sign-out would no longer end the session.
+  scope: "write",
+  credential: SESSION_COOKIE,
   mutates: true,
   body: RotateBody,
   isBodyOptional: true,
@@ -162,6 +169,15 @@ const CART_PROBLEMS = {
   412: ["precondition_failed"],
   413: ["too_large"],
 } as const;
+
+export const READ_CART = {
+  operation: "session-store.read-cart",
+  summary: "Read the cart",
+  ...COOKIE_AUTH,
+  mutates: false,
+  replies: CART_REPLY,
+  problems: READ_PROBLEMS,
+} as const satisfies EndpointSpec;
 
 export const PUT_CART_ITEM = {
   operation: "session-store.put-article",

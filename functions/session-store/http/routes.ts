@@ -50,6 +50,7 @@ import {
   PATCH,
   PUT_CART_ITEM,
   READ,
+  READ_CART,
   REMOVE_CART_ITEM,
   ROTATE,
 } from "./endpoints.ts";
@@ -127,16 +128,8 @@ export const sessionStoreRoutes = [
     return ended.kind === "left_behind" ? reject("no_session") : empty(204);
   }),
   endpoint("GET /session", READ, async (call) => {
-    const { cookie, migrated } = await chosenCookie(call);
-    const result = await readSession(createContext(call), cookie);
-    if (result.kind === "no_session") return noSession(result);
-    sendCookie(call, {
-      cookie: result.cookie ?? migrated,
-      lifeMs: cookieLifetimeMs(result.session),
-    });
-    return jsonText(sessionJson(result.session), {
-      ETag: `"${entityTag(result.session)}"`,
-    });
+    const session = await read(call);
+    return session instanceof ErrorReply ? session : jsonText(sessionJson(session));
   }),
   endpoint("PATCH /session", PATCH, async (call) => {
     const { set: rawFields = [], unset = [] } = call.body;
@@ -152,6 +145,10 @@ export const sessionStoreRoutes = [
     if (rotated.kind === "unknown_secret") return unknownSecret(rotated);
     sendCookie(call, { cookie: rotated.cookie, lifeMs: cookieLifetimeMs(rotated) });
     return json(lifetimeReply(rotated), 200);
+  }),
+  endpoint("GET /session/cart", READ_CART, async (call) => {
+    const session = await read(call);
+    return session instanceof ErrorReply ? session : json(cartReply(session.cart), 200);
   }),
   endpoint("PUT /session/cart/{sku}", PUT_CART_ITEM, async (call) => {
     const { quantity } = call.body;
@@ -239,6 +236,17 @@ function parseFields(
   if (encoded.kind === "fields") return encoded.fields;
   const message = "must not contain a number that is too large for a double (about 1.8e308)";
   return invalid("bad_body", [{ at: `body.${part}.${encoded.field}`, message }]);
+}
+
+/** Reads the session and sets the response headers. */
+async function read(call: Call): Promise<Session | ErrorReply> {
+  const { cookie, migrated } = await chosenCookie(call);
+  const result = await readSession(createContext(call), cookie);
+  if (result.kind === "no_session") return noSession(result);
+  const { session } = result;
+  sendCookie(call, { cookie: result.cookie ?? migrated, lifeMs: cookieLifetimeMs(session) });
+  call.setHeader("ETag", `"${entityTag(session)}"`);
+  return session;
 }
 
 interface UpdateCall {

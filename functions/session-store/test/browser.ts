@@ -35,11 +35,15 @@ export interface Browser {
   signIn(userId: string, more?: object, headers?: Record<string, string>): Promise<TestResponse>;
 }
 
+/** A browser reaches these through its backend, which adds the API key. */
+const BACKEND_ROUTES = new Set(["GET /session", "PATCH /session", "POST /session/rotate"]);
+
 export function openBrowser({ fetch, origin, key }: Service): Browser {
   const browser: Browser = {
     cookie: "",
     async call(method, path, { body, headers: own = {} } = {}) {
       const headers = withLongDeadline({ Origin: origin, Cookie: browser.cookie });
+      if (BACKEND_ROUTES.has(`${method} ${path}`)) headers.set("Authorization", `Bearer ${key}`);
       if (body !== undefined) headers.set("Content-Type", "application/json");
       for (const [name, value] of Object.entries(own)) headers.set(name, value);
       for (const [name, value] of [...headers]) if (value === "") headers.delete(name);

@@ -39,8 +39,8 @@ describe("a browser in the local network", () => {
     const [cookie = ""] = begun.headers.getSetCookie();
     expect(cookie).toMatch(/^sid=(?!.*Secure)/);
     const headers = { Authorization: "", Cookie: cookie.replace(/;.*/, "") };
-    expect((await allowing.call(`${lan}/session`, { headers })).status).toBe(200);
-    expect((await shell().call(`${lan}/session`, { headers })).status).toBe(401);
+    expect((await allowing.call(`${lan}/session/cart`, { headers })).status).toBe(200);
+    expect((await shell().call(`${lan}/session/cart`, { headers })).status).toBe(401);
   });
 });
 

@@ -4,7 +4,7 @@
 curl -s -c /tmp/sid -X POST "$URL/session-store/sessions" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d '{"userId":"ann","data":{"theme":"dark"},"device":"Ann’s phone"}'
 # prints: {"publicId":"…","createdAt":…,"idleExpiresAt":…,"absoluteExpiresAt":…}
 
-curl -s -b /tmp/sid --etag-save /tmp/etag "$URL/session-store/session"
+curl -s -b /tmp/sid --etag-save /tmp/etag "$URL/session-store/session" -H "Authorization: Bearer $KEY"
 # prints: {"publicId":"…","createdAt":…,"idleExpiresAt":…,"absoluteExpiresAt":…,"userId":"ann","data":{"theme":"dark"},"cart":{},"skus":[],"version":"1","lastSeenAt":…}
 
 curl -s -o /dev/null -w '%{http_code}' -X POST "$URL/session-store/sessions" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d '{"userId":"bob","idleMs":2592000000,"absoluteMs":31536000000}'
@@ -15,11 +15,11 @@ curl -s -o /dev/null -c /tmp/visitor -X POST "$URL/session-store/sessions" -H "A
 curl -s -b /tmp/visitor -c /tmp/visitor -X POST "$URL/session-store/sessions" -H "Authorization: Bearer $KEY" -H "Origin: $URL" -H "Content-Type: application/json" -d '{"userId":"bob","adopt":true}'
 # prints: {"publicId":"…","createdAt":…,"idleExpiresAt":…,"absoluteExpiresAt":…,"adopted":true}
 
-curl -s -b /tmp/sid -X PATCH "$URL/session-store/session" -H "Origin: $URL" -H "Content-Type: application/json" -H "If-Match: $(cat /tmp/etag)" -d '{"set":{"step":2,"address":{"city":"Bern"}},"unset":["theme"]}'
+curl -s -b /tmp/sid -X PATCH "$URL/session-store/session" -H "Authorization: Bearer $KEY" -H "Origin: $URL" -H "Content-Type: application/json" -H "If-Match: $(cat /tmp/etag)" -d '{"set":{"step":2,"address":{"city":"Bern"}},"unset":["theme"]}'
 # prints: {"version":"2"}
 
-curl -s -o /dev/null -w '%{http_code}' -b /tmp/sid -X PATCH "$URL/session-store/session" -H "Content-Type: application/json" -d '{"set":{"step":3}}'
-# prints: 403
+curl -s -o /dev/null -w '%{http_code}' -b /tmp/sid -X PATCH "$URL/session-store/session" -H "Origin: $URL" -H "Content-Type: application/json" -d '{"set":{"role":"admin"}}'
+# prints: 401
 
 curl -s -b /tmp/sid -X PUT "$URL/session-store/session/cart/pen" -H "Origin: $URL" -H "Content-Type: application/json" -d '{"quantity":2}'
 # prints: {"cart":{"pen":2},"skus":["pen"]}
@@ -30,9 +30,12 @@ curl -s -b /tmp/sid -X POST "$URL/session-store/session/cart/cup/add" -H "Origin
 curl -s -b /tmp/sid -X POST "$URL/session-store/session/cart/cup/add" -H "Origin: $URL" -H "Content-Type: application/json" -d '{"quantity":-1}'
 # prints: {"cart":{"pen":2},"skus":["pen"]}
 
+curl -s -b /tmp/sid "$URL/session-store/session/cart"
+# prints: {"cart":{"pen":2},"skus":["pen"]}
+
 curl -s -b /tmp/sid -X DELETE "$URL/session-store/session/cart/pen" -H "Origin: $URL"
 
-curl -s -b /tmp/sid -c /tmp/sid -X POST "$URL/session-store/session/rotate" -H "Origin: $URL" -H "Content-Type: application/json" -d '{"reason":"login"}'
+curl -s -b /tmp/sid -c /tmp/sid -X POST "$URL/session-store/session/rotate" -H "Authorization: Bearer $KEY" -H "Origin: $URL" -H "Content-Type: application/json" -d '{"reason":"login"}'
 # prints: {"publicId":"…","createdAt":…,"idleExpiresAt":…,"absoluteExpiresAt":…}
 
 curl -s -b /tmp/sid "$URL/session-store/sessions"

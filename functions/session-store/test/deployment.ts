@@ -28,7 +28,12 @@ export function startIsolate(redis: { readonly url: string; readonly token: stri
     UPSTASH_REDIS_REST_URL: redis.url,
     UPSTASH_REDIS_REST_TOKEN: redis.token,
     API_KEYS: JSON.stringify([
-      { id: "k", sha256: bytesToHex(sha256(utf8ToBytes(KEY))), tenant: TENANT, scopes: ["write"] },
+      {
+        id: "k",
+        sha256: bytesToHex(sha256(utf8ToBytes(KEY))),
+        tenant: TENANT,
+        scopes: ["read", "write"],
+      },
     ]),
     SESSION_SECRETS: JSON.stringify({ [SECRET.kid]: SECRET.secret }),
   }) as unknown as Env;

@@ -109,9 +109,12 @@ describe(`${COOKIES} invalid cookies`, () => {
     const {
       "401 no_session trips=1, requests=1": alone = 0,
       "401 no_session trips=1, requests=0": batched = 0,
+      "401 no_session trips=0, requests=0": foreign = 0,
       ...again
     } = reported;
-    expect(alone + batched).toBeGreaterThanOrEqual(COOKIES - AGAIN_MAX);
+    // A quarter of the cookies are of other tenants, which the three calls with an API key reject at once.
+    expect(foreign).toBe((COOKIES / 4 / CALLS.length) * 3);
+    expect(alone + batched + foreign).toBeGreaterThanOrEqual(COOKIES - AGAIN_MAX);
     for (const answer of Object.keys(again)) expect(answer).toMatch(/^401 no_session trips=[23],/);
     expect(await ann.call("GET", "/session")).toMatchObject({ status: 200 });
     expect(await ann.call("GET", "/sessions")).toMatchObject({ status: 200 });

@@ -32,7 +32,9 @@ const app = new Hono()
   .on(["GET", "POST"], "/me", session(), (c) => c.text(c.get("session").userId))
   .route(
     "/session-store",
-    sessionStore({ caller: (c) => ({ tenant: c.req.header("Tenant") ?? "main" }) }),
+    sessionStore({
+      caller: (c) => ({ tenant: c.req.header("Tenant") ?? "main", scopes: ["read", "write"] }),
+    }),
   );
 
 export interface SendOptions {

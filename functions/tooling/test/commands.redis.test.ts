@@ -41,7 +41,7 @@ beforeAll(async () => {
       RATE_LIMIT_STORE: "durable-objects",
       SESSION_SECRETS: JSON.stringify({ k1: "s".repeat(43) }),
       API_KEYS: JSON.stringify([
-        { id: "k", sha256, tenant: "main", scopes: ["read", "write", "admin"] },
+        { id: "k", sha256, tenant: "main", scopes: ["read", "write", "admin", "operator"] },
       ]),
     },
     durableObjects: {

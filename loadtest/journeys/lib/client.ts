@@ -153,10 +153,9 @@ function sendInBatches(service: Service, calls: readonly Call[]): HttpResponse[]
 }
 
 function buildRequest({ url: baseUrl, key: apiKey, accessHeaders }: Service, call: Call) {
-  const headers: Record<string, string> =
-    call.cookie === undefined
-      ? { Authorization: `Bearer ${apiKey}` }
-      : { Cookie: call.cookie, Origin: parseOrigin(baseUrl) };
+  const headers: Record<string, string> = { Authorization: `Bearer ${apiKey}` };
+  if (call.cookie !== undefined)
+    Object.assign(headers, { Cookie: call.cookie, Origin: parseOrigin(baseUrl) });
   Object.assign(headers, accessHeaders, call.headers);
   if (call.body !== undefined) headers["Content-Type"] = "application/json";
   if (call.idempotencyKey !== undefined) headers["Idempotency-Key"] = call.idempotencyKey;

@@ -45,7 +45,7 @@ export class Caller {
       this.#wrongResults += 1;
     };
     const kv = createClient({ url, key });
-    this.#workload = subject.createWorkload({ kv, url, signal, reportWrongResult });
+    this.#workload = subject.createWorkload({ kv, url, key, signal, reportWrongResult });
     this.#random = seededRandom(seed);
     this.#signal = signal;
   }

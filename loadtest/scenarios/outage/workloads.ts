@@ -28,6 +28,7 @@ export interface Workload {
 export interface WorkloadContext {
   readonly kv: Client;
   readonly url: string;
+  readonly key: string;
   readonly signal: AbortSignal;
   readonly reportWrongResult: () => void;
 }
@@ -173,7 +174,7 @@ function limits({ kv, signal }: WorkloadContext, onError: "closed" | "open" = "c
   };
 }
 
-function sessions({ kv, url, signal }: WorkloadContext): Workload {
+function sessions({ kv, url, key, signal }: WorkloadContext): Workload {
   const cookies = new Map<string, string>();
   return {
     writeShare: 0.2,
@@ -184,11 +185,12 @@ function sessions({ kv, url, signal }: WorkloadContext): Workload {
     },
     async read(userId) {
       const cookie = cookies.get(userId) ?? "";
-      const browser = createClient({
+      const backend = createClient({
         url,
+        key,
         fetch: (to, init) => fetch(to, { ...init, headers: { ...init.headers, cookie } }),
       });
-      const { error } = await browser.request("GET /session-store/session", { signal });
+      const { error } = await backend.request("GET /session-store/session", { signal });
       if (error && error.code !== "no_session") throw new KvError(error);
       return !error;
     },

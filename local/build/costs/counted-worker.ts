@@ -69,7 +69,7 @@ export async function startMeteredWorker(
             id: "costs",
             sha256: createHash("sha256").update(API_KEY).digest("hex"),
             tenant: TENANT,
-            scopes: ["read", "write", "admin"],
+            scopes: ["read", "write", "admin", "operator"],
           },
         ]),
         SESSION_SECRETS: JSON.stringify({ k1: "s".repeat(32) }),

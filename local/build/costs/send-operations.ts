@@ -19,7 +19,8 @@ export function createSender(
       method,
       path,
       headers: {
-        ...(cookie === undefined ? { authorization: `Bearer ${key}` } : { cookie, origin: url }),
+        authorization: `Bearer ${key}`,
+        ...(cookie !== undefined && { cookie, origin: url }),
         "content-type": "application/json",
         ...headers,
       },

@@ -1,6 +1,5 @@
 /** @module Finds the tenant that the console starts in, and whether it can switch to others. */
 import { asRecord } from "../../../shared/kernel/as-record.ts";
-import { MAIN_TENANT } from "../../../shared/kernel/tenant-names.ts";
 import type { ConsoleTarget } from "../../../shared/tooling.ts";
 import type { Target } from "../target/find-target.ts";
 import { getFromWorker, TENANTS_PATH, throwIfUnavailable } from "./forward.ts";
@@ -8,8 +7,8 @@ import { getFromWorker, TENANTS_PATH, throwIfUnavailable } from "./forward.ts";
 export type TenantAccess = Pick<ConsoleTarget, "tenant" | "canSwitchTenants">;
 
 /**
- * Tries a switch, because the manifest also lists an `operator` scope that is merely implied, and the full service has
- * no manifest. The first page of the tenant list reads no store.
+ * The full service has no manifest, so it is asked for the first page of the tenant list, which only an operator gets
+ * and which reads no store.
  *
  * @param pinned the value of `--tenant`
  * @throws TargetError if the Worker is unavailable
@@ -32,9 +31,8 @@ export async function findTenantAccess(
     const isIgnored = mount === null && (await tryTenant(pinned)).status === 404;
     return { tenant: isIgnored ? null : pinned, canSwitchTenants: false };
   }
-  const { tenant } = mount ?? (await tryTenant());
-  if (tenant === null || mount?.scopes.includes("operator") === false)
-    return { tenant, canSwitchTenants: false };
-  const other = tenant === MAIN_TENANT ? "other" : MAIN_TENANT;
-  return { tenant, canSwitchTenants: (await tryTenant(other)).tenant === other };
+  if (mount !== null)
+    return { tenant: mount.tenant, canSwitchTenants: mount.scopes.includes("operator") };
+  const { tenant } = await tryTenant();
+  return { tenant, canSwitchTenants: tenant !== null };
 }

@@ -187,10 +187,10 @@ describe("the deployment notes", () => {
         known: known(Object.fromEntries(lists)),
       });
     };
-    expect(noteOf(["main", "admin"])).toEqual([]);
+    expect(noteOf(["main", "read", "write"])).toEqual([]);
     expect(noteOf(["main", "admin"], ["shop", "read", "operator"])).toEqual([]);
-    expect(noteOf(["main", "admin"], ["shop", "read"])).toEqual([
-      expect.stringContaining("2 tenants, but no key with the operator scope"),
+    expect(noteOf(["main", "admin"])).toEqual([
+      expect.stringContaining("the admin scope, but none with operator"),
     ]);
   });
 });

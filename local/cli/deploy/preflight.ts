@@ -84,14 +84,14 @@ export function usablePatterns(deployment: Deployment): readonly PatternId[] | n
   return PATTERNS.map(({ id }) => id).filter((id) => id !== "cache-aside");
 }
 
-const Keys = z.array(z.object({ tenant: z.string(), scopes: z.array(z.string()) }));
+const Keys = z.array(z.object({ scopes: z.array(z.string()) }));
 
 function operatorNotes({ known }: Deployment): readonly string[] {
   const keys = valueOrNull(jsonListSetting(toPlainValues(known), "API_KEYS", Keys)) ?? [];
-  const tenants = new Set(keys.map(({ tenant }) => tenant));
-  if (tenants.size < 2 || keys.some(({ scopes }) => scopes.includes("operator"))) return [];
+  const granted = keys.flatMap(({ scopes }) => scopes);
+  if (!granted.includes("admin") || granted.includes("operator")) return [];
   return [
-    `API_KEYS has ${tenants.size} tenants, but no key with the operator scope: nodes and shards cannot be changed, and /metrics needs a key with operator:read.`,
+    "API_KEYS has a key with the admin scope, but none with operator: nodes and shards cannot be changed, export --all fails, and /metrics needs a key with operator:read.",
   ];
 }
 

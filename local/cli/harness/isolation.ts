@@ -9,7 +9,7 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { partNames, SPLITTABLE_LISTS } from "../../../shared/config/split-variables.ts";
 import { DATA_DIR_NAME } from "../../command-support/install-location.ts";
-import { keyHash, LOCAL_KEY_RIGHTS, readSavedSecrets } from "../../stack/supervisor/secrets.ts";
+import { keyHash, LOCAL_KEY_SCOPES, readSavedSecrets } from "../../stack/supervisor/secrets.ts";
 import {
   EXAMPLES_VARIABLE,
   pickStoreVariables,
@@ -31,7 +31,7 @@ export function randomId(): string {
 export function testVariables({ key, tenant }: Record<"key" | "tenant", string>) {
   const stores = runStores();
   const listPartNames = SPLITTABLE_LISTS.filter((list) => list in stores).flatMap(partNames);
-  const entry = { id: "edge-kv-testing", sha256: keyHash(key), tenant, ...LOCAL_KEY_RIGHTS };
+  const entry = { id: "edge-kv-testing", sha256: keyHash(key), tenant, scopes: LOCAL_KEY_SCOPES };
   return {
     ...Object.fromEntries(listPartNames.map((name) => [name, ""])),
     ...stores,

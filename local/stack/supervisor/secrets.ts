@@ -6,7 +6,7 @@
 import { createHash, createHmac, randomBytes } from "node:crypto";
 import { existsSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { KeyScope } from "../../../shared/config/scopes-and-tenants.ts";
+import { type KeyScope, SEND_SCOPE } from "../../../shared/config/scopes-and-tenants.ts";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
 import { readTextFile } from "../../command-support/text-file.ts";
 
@@ -70,14 +70,14 @@ function randomSecret(): string {
   return randomBytes(SECRET_BYTES).toString("hex");
 }
 
-/**
- * What the main key of a local stack or a test app may do. A store's batch can send without mounted topics only if the key
- * names their scope. `scopes` must not mix the two forms, and a Worker of an earlier version ignores `localScopes`.
- */
-export const LOCAL_KEY_RIGHTS = {
-  scopes: ["read", "write", "admin", "operator"],
-  localScopes: ["line-streams:write"],
-} as const;
+/** The scopes of the main key of a local stack or a test app, which may do everything. */
+export const LOCAL_KEY_SCOPES: readonly KeyScope[] = [
+  "read",
+  "write",
+  "admin",
+  "operator",
+  SEND_SCOPE,
+];
 
 /**
  * The scopes of a local stack's second API key. It can only read leaderboards, so it is safe to embed in a web page.

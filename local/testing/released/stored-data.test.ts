@@ -219,7 +219,8 @@ describe.for(recordedVersions())("the data of %s", (version) => {
   });
 
   it("session-store accepts the cookie until the user is signed out", async ({ expect }) => {
-    const headers = { Cookie: sample.cookie, "Kv-Deadline-Ms": "10000" };
+    const Authorization = `Bearer ${running.stack.key}`;
+    const headers = { Authorization, Cookie: sample.cookie, "Kv-Deadline-Ms": "10000" };
     const read = async () =>
       (await fetch(`${running.stack.url}/session-store/session`, { headers })).json();
     await expect.poll(read).toMatchObject({ userId: "ann", data: PROFILE, cart: { pen: 2 } });

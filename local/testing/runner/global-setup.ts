@@ -33,7 +33,7 @@ export async function setup(project: TestProject): Promise<() => Promise<void>> 
       id: "test",
       sha256: createHash("sha256").update(API_KEY).digest("hex"),
       tenant: "test",
-      scopes: ["read", "write", "admin"],
+      scopes: ["read", "write", "admin", "operator"],
     },
   ];
   const dir = mkdtempSync(join(tmpdir(), "test-worker-"));

@@ -189,8 +189,12 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
         )}
       </div>
       {/* These need a decision, so they come before a backlog, which fills many screens of a phone. */}
-      <h4>Dead letters</h4>
-      <DeadLetters kv={kv} topic={topic} group={group} />
+      {canList && (
+        <>
+          <h4>Dead letters</h4>
+          <DeadLetters kv={kv} topic={topic} group={group} />
+        </>
+      )}
       {canList && pending > 0 && (
         <>
           <h4 ref={inFlightHeading} tabIndex={-1}>

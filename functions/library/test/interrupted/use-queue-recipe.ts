@@ -82,7 +82,7 @@ export class RunningRecipe {
       id: "test",
       sha256: hash("sha256", KEY),
       tenant: "main",
-      scopes: ["read", "write", "admin"],
+      scopes: ["read", "write", "admin", "operator"],
     };
     const worker = {
       ...moduleWorker(this.#code),

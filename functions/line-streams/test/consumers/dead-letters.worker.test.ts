@@ -61,7 +61,7 @@ function interceptNack(respond: () => Promise<unknown>) {
   return nack;
 }
 
-const routes = monitoring({ caller: () => ({}) });
+const routes = monitoring({ caller: () => ({ scopes: ["operator:read"] }) });
 async function isAlerting(topic: string): Promise<boolean> {
   const response = await routes.request(
     "/metrics",

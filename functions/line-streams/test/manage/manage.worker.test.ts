@@ -51,7 +51,7 @@ describe("a sleeping handler", () => {
     const { name, topic, group, seen, alarm, fallAsleep, expireDeliveries } =
       await sleepingHandler();
     const isShown = async () => {
-      const response = await monitoring({ caller: () => ({}) }).request(
+      const response = await monitoring({ caller: () => ({ scopes: ["operator:read"] }) }).request(
         "/metrics",
         { headers: HEADERS },
         env,

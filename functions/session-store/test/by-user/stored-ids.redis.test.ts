@@ -21,7 +21,10 @@ describe("a stored session whose user id is no longer accepted", () => {
   for (const door of ["library", "client"]) {
     it(`is listed and revoked by the ${door}`, async ({ expect }) => {
       const { env, legacy, isOpen } = ownApp(inject("redis"));
-      const service = new Hono().route("/session-store", sessionStore({ caller: () => ({}) }));
+      const service = new Hono().route(
+        "/session-store",
+        sessionStore({ caller: () => ({ scopes: ["read", "write"] }) }),
+      );
       const fetch = async (url: string, init: RequestInit) => await service.request(url, init, env);
       const kv =
         door === "library" ? patternsOf(sessionStore)(env) : createClient({ url: ORIGIN, fetch });

@@ -108,7 +108,9 @@ describe("sessions that earlier versions stored under app", () => {
       const guest = await legacy({ userId: `visitor-${tenant}`, isGuest: true });
       await send("PUT /session-store/session/cart/pen", { cookie: guest, body: { quantity: 2 } });
       const cookie = await signedIn({ userId: "ann", tenant, adopt: true }, guest);
-      const { cart } = (await send("GET /session-store/session", { cookie })).json;
+      const { cart } = (
+        await send("GET /session-store/session", { cookie, tenant: tenant ?? "main" })
+      ).json;
       expect([cart, await isOpen(guest)]).toEqual(
         tenant === "other" ? [{}, false] : [{ pen: 2 }, false],
       );

@@ -12,7 +12,7 @@ const app = new Hono()
   )
   .get("/me", session(), (c) => c.json({ userId: c.get("session").userId }))
   .delete("/me", session(), async (c) => c.text(await c.get("session").end()))
-  .route("/api", sessionStore({ caller: () => ({}) }));
+  .route("/api", sessionStore({ caller: () => ({ scopes: ["read", "write"] }) }));
 
 const DOORS = [
   { door: "the middleware", signIn: "/sign-in", me: "/me" },

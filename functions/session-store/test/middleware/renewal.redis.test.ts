@@ -45,7 +45,10 @@ const app = new Hono()
   .get("/field", session(), (c) => c.json(c.get("session").set("theme", "dark") ?? null))
   .get("/cart", session(), async (c) => c.json(await c.get("session").cart.add("pen")))
   .get("/rotate", session(), async (c) => c.text(await c.get("session").rotate("periodic")))
-  .route("/mounted", sessionStore({ caller: () => ({ tenant: "main" }) }));
+  .route(
+    "/mounted",
+    sessionStore({ caller: () => ({ tenant: "main", scopes: ["read", "write"] }) }),
+  );
 
 const NESTED = [
   "/session/nested",

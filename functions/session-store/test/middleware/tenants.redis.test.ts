@@ -169,7 +169,7 @@ describe("nested middleware", () => {
     const cookie = await annOf("north");
     const app = new Hono().use(session(), noting, session(SOUTH)).all(route(who));
     expect((await post(app, cookie)).status).toBe(401);
-    const { data } = (await send("GET /session-store/session", { cookie })).json;
+    const { data } = (await send("GET /session-store/session", { cookie, tenant: "north" })).json;
     expect(data).toEqual({ note: "secret", before: 1, after: "north" });
   });
 
@@ -178,7 +178,9 @@ describe("nested middleware", () => {
     const app = new Hono().use(session(NORTH), noting, optional(SOUTH)).all(route(signingIn()));
     const { text, cookies } = await post(app, await annOf("north"));
     expect([text, cookies.length]).toEqual(["south -", 1]);
-    const { data } = (await send("GET /session-store/session", { cookie: cookies.join() })).json;
+    const { data } = (
+      await send("GET /session-store/session", { cookie: cookies.join(), tenant: "south" })
+    ).json;
     expect(data).toEqual({ after: "south" });
   });
 
@@ -187,7 +189,7 @@ describe("nested middleware", () => {
     const cookie = await annOf("south");
     const app = new Hono().use(optional(NORTH), noting, session(SOUTH)).all(route(who));
     expect((await post(app, cookie)).text).toBe("south");
-    const { data } = (await send("GET /session-store/session", { cookie })).json;
+    const { data } = (await send("GET /session-store/session", { cookie, tenant: "south" })).json;
     expect(data).toEqual({ note: "secret" });
   });
 });

@@ -22,7 +22,10 @@ const gcra = { algorithm: "gcra", onError: "closed" } as const;
 
 /** Called only by the app's own routes. */
 const inside = new Hono();
-inside.route("/leaderboard", leaderboard({ caller: () => ({ tenant: "shop" }) }));
+inside.route(
+  "/leaderboard",
+  leaderboard({ caller: () => ({ tenant: "shop", scopes: ["read", "write"] }) }),
+);
 
 const app = new Hono()
   .use(
@@ -75,7 +78,10 @@ app.route("/sharding-replica", shardingReplica());
 
 // The app's users play on its boards, and the session identifies the caller.
 app.use("/game/*", session({ onNoSession: (c) => c.text("Sign in first.", 401) }));
-app.route("/game/boards", leaderboard({ caller: () => ({ tenant: "game" }) }));
+app.route(
+  "/game/boards",
+  leaderboard({ caller: () => ({ tenant: "game", scopes: ["read", "write"] }) }),
+);
 app.route("/closed", leaderboard({ caller: () => null }));
 
 export default app;

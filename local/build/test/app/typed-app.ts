@@ -45,8 +45,16 @@ const app = new Hono<AppEnv>()
     return c.text(c.req.param("id"));
   });
 
-app.route("/a", leaderboard({ caller: (c) => ({ tenant: c.get("session").userId }) }));
-app.route("/b", leaderboard({ caller: (c: Context<AppEnv>) => ({ tenant: c.get("plan") }) }));
+app.route(
+  "/a",
+  leaderboard({ caller: (c) => ({ tenant: c.get("session").userId, scopes: ["read", "write"] }) }),
+);
+app.route(
+  "/b",
+  leaderboard({
+    caller: (c: Context<AppEnv>) => ({ tenant: c.get("plan"), scopes: ["read", "write"] }),
+  }),
+);
 
 /** An untyped app gets the session's types. */
 export const untyped = new Hono()

@@ -11,7 +11,7 @@ import {
   type Refused,
 } from "edge-kv-patterns/client";
 import { distributedLock } from "edge-kv-patterns/distributed-lock";
-import { type Caller, lineStreams, type MountOptions } from "edge-kv-patterns/line-streams";
+import { lineStreams, type MountOptions } from "edge-kv-patterns/line-streams";
 import {
   type InlinePolicy,
   type InlineQuota,
@@ -58,7 +58,6 @@ const ofConsume: LeftOut<GroupConsumeOptions> = {
   signal: none,
   onError: none,
 };
-const ofCaller: Omit<LeftOut<Caller>, "tenant"> = { scopes: none };
 const ofMount: LeftOut<MountOptions> = { caller: none };
 const ofPolicy: LeftOut<InlinePolicy> = { burst: none, onError: none, revision: none };
 const ofQuota: LeftOut<InlineQuota> = {
@@ -98,7 +97,7 @@ const ofSignIn: LeftOut<SignIn> = {
   absoluteMs: none,
 };
 
-const caller = () => ({ tenant: "shop", ...ofCaller });
+const caller = () => ({ tenant: "shop", scopes: ["read"] as const });
 const inside = new Hono()
   .route("/distributed-lock", distributedLock({ caller }))
   .route("/line-streams", lineStreams({ caller }));

@@ -73,8 +73,7 @@ describe("the Worker's bindings", () => {
         id: "local",
         sha256,
         tenant: "main",
-        scopes: ["read", "write", "admin", "operator"],
-        localScopes: ["line-streams:write"],
+        scopes: ["read", "write", "admin", "operator", "line-streams:write"],
       },
       {
         id: "page",

@@ -7,7 +7,7 @@ import { controlPort, type PortBases, sqlPort } from "../ports.ts";
 import {
   derivePageKey,
   keyHash,
-  LOCAL_KEY_RIGHTS,
+  LOCAL_KEY_SCOPES,
   PAGE_KEY_SCOPES,
   type Secrets,
 } from "../secrets.ts";
@@ -99,7 +99,7 @@ export function workerBindings(
         id: "local",
         sha256: keyHash(secrets.key),
         tenant: stackConfig.tenant,
-        ...LOCAL_KEY_RIGHTS,
+        scopes: LOCAL_KEY_SCOPES,
       },
       {
         id: "page",

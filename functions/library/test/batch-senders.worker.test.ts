@@ -22,17 +22,26 @@ const KEYS = {
   operator: ["read", "write", "admin", "operator"],
   store: ["bloom-sstable:write"],
   named: ["bloom-sstable:write", "line-streams:write"],
+  generated: ["read", "write", "line-streams:write"],
 };
+/** Local keys of 0.16.0 have this field. It must neither grant anything nor make the list invalid. */
+const UNKNOWN_FIELD = { localScopes: ["line-streams:write"] };
 const bindings = {
   ...env,
   API_KEYS: JSON.stringify(
     Object.entries(KEYS).map(([id, scopes]) => {
-      return { id, sha256: bytesToHex(sha256(utf8ToBytes(id))), tenant: "main", scopes };
+      return {
+        id,
+        sha256: bytesToHex(sha256(utf8ToBytes(id))),
+        tenant: "main",
+        scopes,
+        ...UNKNOWN_FIELD,
+      };
     }),
   ),
 };
-const OPEN = ["ordinary", "operator", "named"];
-const CLOSED = ["named"];
+const OPEN = ["ordinary", "operator", "named", "generated"];
+const CLOSED = ["named", "generated"];
 
 consumers({});
 
@@ -74,24 +83,18 @@ const topicsApp = () => new Hono().route("/line-streams", lineStreams());
 it.for<[string, () => App, string[], string?]>([
   ["the service", () => createApp(createDepsFor()), OPEN],
   ["a store alone", storeApp, CLOSED],
-  ["a store before the topics", () => storeApp().route("/", topicsApp()), OPEN],
-  ["a store after the topics", () => topicsApp().route("/", storeApp()), OPEN],
-  [
-    "a store beside topics that take no keys",
-    () => storeApp().route("/line-streams", lineStreams({ caller: () => null })),
-    CLOSED,
-  ],
+  ["a store beside the topics", () => storeApp().route("/", topicsApp()), CLOSED],
   ["tooling without the topics", () => tooling({ patterns: [bloomSstable] }), CLOSED],
   ["tooling with the topics", () => tooling({ patterns: [bloomSstable, lineStreams] }), OPEN],
   [
-    "a store beside tooling that has served no request",
+    "a store beside tooling with the topics",
     () => withTooling(workerOf(storeApp()), { patterns: [lineStreams] }),
-    OPEN,
+    CLOSED,
   ],
   [
-    "tooling that is built on its first request, beside the topics",
+    "tooling without the topics, beside their own mount",
     () => withTooling(workerOf(topicsApp()), { patterns: [bloomSstable] }),
-    OPEN,
+    CLOSED,
     "/_kv",
   ],
 ])("decides who may send through %s", async ([, createWorker, expected, prefix]) => {
@@ -113,12 +116,4 @@ it("directs a caller of `kv.request` to the method, which can send", async () =>
   expect(await kv.store(store).get("row")).toBeNull();
   await kv.store(store).batch(operations, { send });
   expect(await kv.store(store).get("row")).toBe(1);
-});
-
-it("decides the same before and after another request has mounted the topics", async () => {
-  const early = storeApp();
-  expect(await senders(early)).toEqual(CLOSED);
-  const path = `/line-streams/topics/${crypto.randomUUID()}/messages`;
-  expect(await post(topicsApp(), path, "ordinary", { payload: 1 })).toBe("ok");
-  expect([await senders(early), await senders(storeApp())]).toEqual([CLOSED, CLOSED]);
 });
