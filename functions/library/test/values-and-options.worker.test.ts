@@ -180,7 +180,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       for (const write of [
         () => values.set(key, 2, options),
         () => values.set(key, 2, { ...options, ifUnchanged }),
-        () => values.update(key, () => 2, options),
+        () => values.update(key, () => 2, options as never),
         () => values.delete(key, options),
       ])
         await expect(write()).rejects.toThrow("pass your own key to a store's batch or increment");
