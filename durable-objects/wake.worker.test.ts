@@ -87,7 +87,7 @@ describe("a LockServer", () => {
       expect((await wake(lockAndUnlock("second"))).read).toBeGreaterThan(10_000);
       await wake((server) => server.check("first", 1));
       expect({
-        state: await wake((server) => server.state(ref, "first")),
+        state: await wake((server) => server.inspect(ref, "first")),
         newLock: await wake(lockAndUnlock("third")),
         knownLock: await wake(lockAndUnlock("third")),
         newResource: await wake((server) => server.check("second", 1)),
@@ -105,7 +105,7 @@ describe("a LockServer", () => {
     await withObject(LockServer, async ({ wake, tables }) => {
       const page = { prefix: "", after: "", limit: 10 };
       const { written } = await wake(async (server) => {
-        expect(await server.state(ref, "a")).toMatchObject({ state: "free" });
+        expect(await server.inspect(ref, "a")).toMatchObject({ state: "free" });
         expect(await server.held(ref, page)).toEqual({ locks: [], cursor: null });
         expect(await server.release(ref, "a", "lease", "op")).toBe("not_held");
         expect(await server.heartbeat(ref, "a", "lease", null)).toMatchObject({ kind: "not_held" });
@@ -121,7 +121,7 @@ describe("a LockServer", () => {
 describe("a LimitCounter", () => {
   const check = (counter: LimitCounter) => {
     const window = { counter: "hour", limit: 1e6, windowMs: HOUR_MS, nowMs: Date.now() };
-    return counter.run("fixedWindow", { ...window, key: "ann", cost: 1, charges: true });
+    return counter.perform("fixedWindow", { ...window, key: "ann", cost: 1 });
   };
 
   it("reads one key, and sweeps many keys only daily unless it is busy", async ({ expect }) => {

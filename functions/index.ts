@@ -27,11 +27,9 @@ type Handlers = ExportedHandler<WorkerEnv>;
 const app = createApp(depsFor);
 
 /** The HTTP service as a Worker. Its entry point also exports all the Durable Objects. */
-const service: Required<Pick<Handlers, "fetch" | "scheduled">> = {
+const service: Required<Pick<Handlers, "fetch">> = {
   fetch: (request, env, context) =>
     servePageOr(() => app.fetch(request, env, context), request, env),
-  /** There are no scheduled jobs. Earlier versions had a cron trigger, which may fire until a deployment is complete. */
-  scheduled: () => {},
 };
 
 export default service;

@@ -67,16 +67,7 @@ export function leaseLocks(lock: string, { locks }: Pick<Lease, "locks">): reado
   return locks ?? [lock];
 }
 
-/**
- * Serializes a lease. Earlier versions, which may run again after a rollback, would extend just one lock of a
- * multi-lock lease. To prevent that, such a lease is stored so that it appears to them to have reached its hold limit.
- */
-export function serializeLease(lease: Lease): string {
-  const { locks, endsAtMs, holdEndsAtMs } = lease;
-  if (locks === undefined) return JSON.stringify(lease);
-  return JSON.stringify({ ...lease, holdEndsAtMs: endsAtMs, allHoldUntilMs: holdEndsAtMs });
-}
-
+/** A stored multi-lock lease may have its hold limit in `allHoldUntilMs`, which then takes precedence. */
 export function parseLease(stored: string): Lease {
   const { allHoldUntilMs, ...lease } = JSON.parse(stored);
   return allHoldUntilMs === undefined ? lease : { ...lease, holdEndsAtMs: allHoldUntilMs };

@@ -109,9 +109,7 @@ describe("the rows of an earlier version", () => {
 });
 
 describe("a lease that holds several locks", () => {
-  it("appears to have reached its hold limit to an earlier version, which would extend only one lock", ({
-    expect,
-  }) => {
+  it("keeps its hold limit, also if that is stored in `allHoldUntilMs`", ({ expect }) => {
     const sql = memorySql();
     const lease: Lease = {
       lease: "object.7.x",
@@ -128,8 +126,9 @@ describe("a lease that holds several locks", () => {
       holdEndsAtMs: 60_000,
     };
     new LockRows(sql, () => "object").save("a", lease, 1_000);
-    const [row] = readRows<{ json: string }>(sql, "SELECT json FROM leases");
-    expect(JSON.parse(row?.json ?? "")).toMatchObject({ endsAtMs: 6_000, holdEndsAtMs: 6_000 });
+    expect(new LockRows(sql, () => "object").lease("a")).toEqual(lease);
+    const stored = { ...lease, holdEndsAtMs: 6_000, allHoldUntilMs: 60_000 };
+    sql.exec("UPDATE leases SET json = ?", JSON.stringify(stored));
     expect(new LockRows(sql, () => "object").lease("a")).toEqual(lease);
   });
 });

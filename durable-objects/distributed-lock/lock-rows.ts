@@ -15,7 +15,7 @@ import {
 } from "../../shared/protocols/distributed-lock/limits.ts";
 import { readRows, type Sql } from "../sql.ts";
 import { type FenceCheckResult, ResourceRows } from "./fencing-token-rows.ts";
-import { getEndReason, type Lease, parseLease, serializeLease } from "./lease.ts";
+import { getEndReason, type Lease, parseLease } from "./lease.ts";
 import type { AcquireRequest, CapacityLimit } from "./queue/lock-queue.ts";
 import { RowCount } from "./row-count.ts";
 import { slotName, slotToLock } from "./semaphore-slots.ts";
@@ -247,7 +247,7 @@ export class LockRows {
     else if (previousLease.lease !== lease.lease) this.#recordEnd(lock, previousLease, nowMs);
     const upsert =
       "INSERT INTO leases VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET endsAtMs = excluded.endsAtMs, json = excluded.json";
-    this.#sql.exec(upsert, lock, lease.endsAtMs, serializeLease(lease));
+    this.#sql.exec(upsert, lock, lease.endsAtMs, JSON.stringify(lease));
     this.#cacheLease(lock, lease);
   }
 

@@ -99,15 +99,6 @@ export class LockServer<Env extends WorkerEnv = WorkerEnv> extends DurableObject
     return await this.#getSpace(ref).acquire(params);
   }
 
-  /**
-   * Like `acquire`, for several locks. It is a separate method so that an older version of the object fails the call
-   * instead of acquiring only one of the locks.
-   */
-  async acquireAll(ref: SpaceRef, params: AcquireRequest): Promise<AcquireOutcome & CallCost> {
-    this.#registerSpace(ref);
-    return await this.#getSpace(ref).acquire(params);
-  }
-
   /** Reports that the caller has disconnected. Safe to retry. */
   async leave(ref: SpaceRef, call: CallRef): Promise<void> {
     this.#getSpace(ref).leave(call);
@@ -139,7 +130,7 @@ export class LockServer<Env extends WorkerEnv = WorkerEnv> extends DurableObject
     ref: SpaceRef,
     lock: string,
     byKey: string,
-    probeTimeoutMs?: number,
+    probeTimeoutMs: number,
   ): Promise<ForceResult> {
     return await this.#getSpace(ref).force(lock, byKey, probeTimeoutMs);
   }
@@ -149,10 +140,8 @@ export class LockServer<Env extends WorkerEnv = WorkerEnv> extends DurableObject
     return this.#forceLog.after(after, limit);
   }
 
-  /** Older Workers omit `withReason`, and expect null if too few nodes respond. */
-  async state(ref: SpaceRef, lock: string, withReason?: boolean): Promise<StateResult | null> {
-    const result = await this.#getSpace(ref).state(lock);
-    return result.kind === "found" || withReason ? result : null;
+  async inspect(ref: SpaceRef, lock: string): Promise<StateResult> {
+    return await this.#getSpace(ref).state(lock);
   }
 
   async held(ref: SpaceRef, page: LockPage): Promise<HeldLocks> {

@@ -17,8 +17,6 @@ import { MultiLock } from "./queue/multi-lock.ts";
 import { slotToLock } from "./semaphore-slots.ts";
 
 const DISCONNECTED_CALL_TTL_MS = 30_000;
-/** For a forced release from an older Worker, which does not say how long it waits. */
-const PROBE_TIMEOUT_MS = 1_500;
 
 export interface LockSpaceDeps extends LockSchedulerDeps {
   readonly forceLog: ForcedReleaseLog;
@@ -134,11 +132,7 @@ export class LockSpace {
    * Only the probe of the nodes is retried, so a lease that this space grants in the meantime is left alone. So is another
    * client's lease that only a retry finds, because Redis cannot tell when it began.
    */
-  async force(
-    lock: string,
-    byKey: string,
-    probeTimeoutMs: number = PROBE_TIMEOUT_MS,
-  ): Promise<ForceResult> {
+  async force(lock: string, byKey: string, probeTimeoutMs: number): Promise<ForceResult> {
     const { clock, forceLog } = this.#deps;
     const unavailableSlots = this.#leases.closedSlots(lock);
     for (const { slot, lease } of unavailableSlots) {

@@ -12,7 +12,7 @@
  * a poll's wait ends or the next poll starts.
  *
  * Waiting is not billed, because each poll runs its own timer. The object runs a timer only while a poll is fetching,
- * or while polls are waiting for a message that is due later. Workers of earlier versions wait in a call to `next`,
+ * or while polls are waiting for a message that is due later. A poll without a WebSocket waits in a call to `next`,
  * which is billed.
  *
  * The class has two other uses. One instance per `consumers()` group only delivers messages
@@ -144,7 +144,7 @@ export class StreamMonitor<Env extends WorkerEnv = WorkerEnv>
 
   /**
    * Resolves when the waiter should fetch, or after `waitMs`. `unknown` means that the waiter must register again.
-   * Workers of earlier versions wait in this call.
+   * A poll waits in this call if it gets no WebSocket, as under a framework's dev server.
    */
   async next(
     group: string,

@@ -45,7 +45,7 @@ interface IsolateProgress {
 interface StoredLedger {
   readonly totals: Totals;
   readonly sources: readonly (readonly [source: string, added: number, seenAtMs: number])[];
-  /** The health state. Earlier versions neither write nor read this field. */
+  /** The health state, which a stored ledger may lack. */
   readonly watch?: StoredHealthState;
 }
 
@@ -76,21 +76,12 @@ export class Ledger {
     const { added = 0, stored = 0 } = this.#sources.get(source) ?? {};
     const newBatches = [...earlier, last].filter((batch) => batch.sequence > added);
     for (const batch of newBatches) {
-      this.#addToTotals(batch.delta);
+      this.addToTotals(batch.delta);
       this.watch.add(batch, nowMs);
     }
     this.#sources.delete(source);
     this.#sources.set(source, { added: Math.max(added, last.sequence), stored, seenAtMs: nowMs });
     return newBatches.length > 0;
-  }
-
-  /** Merges the totals and sequence numbers that an earlier version stored. */
-  importLegacy(
-    { totals, added }: { readonly totals: Totals; readonly added: ReadonlyMap<string, number> },
-    nowMs: number,
-  ): void {
-    this.#addToTotals(totals);
-    for (const [source, sequence] of added) this.add({ source, sequence, delta: {} }, nowMs);
   }
 
   /** Returns the sequence number of the isolate's last stored batch. */
@@ -119,7 +110,7 @@ export class Ledger {
     }
   }
 
-  #addToTotals(delta: Totals): void {
+  addToTotals(delta: Totals): void {
     for (const [operation, counters] of Object.entries(delta)) {
       const isTrackable = this.#totals.has(operation) || this.#totals.size < SUBJECTS_MAX;
       const totalsKey = isTrackable ? operation : OVERFLOW_LABEL;

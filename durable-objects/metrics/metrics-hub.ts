@@ -25,7 +25,8 @@ import type {
 } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Batch, Totals } from "../../shared/protocols/metrics/totals.ts";
 import { Ledger } from "./ledger.ts";
-import { createLedgerRows, readLedger, readLegacyRows, writeLedger } from "./ledger-rows.ts";
+import { createLedgerRows, readLedger, writeLedger } from "./ledger-rows.ts";
+import { dropSubjectRows, mergeSubjectRows } from "./migrations.ts";
 
 /** How long batches may remain only in memory while isolates keep delivering. */
 const PERSIST_INTERVAL_MS = 60_000;
@@ -41,9 +42,7 @@ export class MetricsHub<Env extends WorkerEnv = WorkerEnv> extends DurableObject
     const { sql } = ctx.storage;
     createLedgerRows(sql);
     this.#ledger = new Ledger(readLedger(sql));
-    const legacy = readLegacyRows(sql);
-    if (legacy !== null) this.#ledger.importLegacy(legacy, Date.now());
-    this.#isStored = legacy === null;
+    this.#isStored = !mergeSubjectRows(sql, this.#ledger, Date.now());
   }
 
   /**
@@ -92,7 +91,10 @@ export class MetricsHub<Env extends WorkerEnv = WorkerEnv> extends DurableObject
   #persist(nowMs: number): void {
     const { storage } = this.ctx;
     this.#ledger.store(nowMs, (text) =>
-      storage.transactionSync(() => writeLedger(storage.sql, text)),
+      storage.transactionSync(() => {
+        writeLedger(storage.sql, text);
+        dropSubjectRows(storage.sql);
+      }),
     );
     this.#isStored = true;
     this.#storedAtMs = nowMs;

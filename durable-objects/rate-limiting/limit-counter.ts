@@ -53,7 +53,7 @@ const STORAGE_FULL_SWEEP_INTERVAL_MS = 60_000;
 const BINDING = "LIMIT_COUNTER";
 
 interface Peers {
-  getByName(name: string): { readonly run: RunStep };
+  getByName(name: string): { readonly perform: RunStep };
 }
 
 registerExportedClass("LimitCounter");
@@ -69,7 +69,7 @@ export class LimitCounter<Env extends WorkerEnv = WorkerEnv> extends DurableObje
     createRows(ctx.storage.sql);
   }
 
-  async run<Name extends StepName>(step: Name, call: CallOf<Name>): Promise<ReplyOf<Name>> {
+  async perform<Name extends StepName>(step: Name, call: CallOf<Name>): Promise<ReplyOf<Name>> {
     const { storage } = this.ctx;
     const nowMs = Date.now();
     const rows = new Rows(storage.sql, nowMs);
@@ -82,15 +82,15 @@ export class LimitCounter<Env extends WorkerEnv = WorkerEnv> extends DurableObje
    * Runs a check if the stored policy matches the policy that the Worker expects. The policies are in another object,
    * which is usually much closer to this object than to the Worker. Returns null if this object cannot reach its peers.
    */
-  async runIfExpected<Name extends StepName>(
+  async performIfExpected<Name extends StepName>(
     guessedStep: GuessedStep<Name>,
   ): Promise<VerifiedReply<Name> | null> {
     const peers: Peers | undefined =
       exportedNamespace<Peers>(BINDING) ?? Reflect.get<WorkerEnv, string>(this.env, BINDING);
     if (peers === undefined) return null;
     return await runIfExpected(guessedStep, {
-      policies: (step, call) => peers.getByName(guessedStep.policiesObject).run(step, call),
-      counts: (step, call) => this.run(step, call),
+      policies: (step, call) => peers.getByName(guessedStep.policiesObject).perform(step, call),
+      counts: (step, call) => this.perform(step, call),
     });
   }
 

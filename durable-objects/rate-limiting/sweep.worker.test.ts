@@ -13,7 +13,7 @@ it("deletes more expired rows than one sweep takes, by its alarms alone", ({ exp
     vi.spyOn(Date, "now").mockImplementation(alarms.now);
     vi.spyOn(storage, "setAlarm").mockImplementation(async (at) => alarms.set("own", Number(at)));
     const window = { counter: "minute", limit: 1, windowMs: 60_000, nowMs: Date.now() };
-    await counter.run("fixedWindow", { ...window, key: "ann", cost: 1, charges: true });
+    await counter.perform("fixedWindow", { ...window, key: "ann", cost: 1 });
     storage.sql.exec(
       "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?) INSERT INTO counts SELECT i, '[]', 1 FROM n",
       SWEEP_ROWS_MAX,

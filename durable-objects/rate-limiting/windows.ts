@@ -17,11 +17,11 @@ export function countWindow(
   context: StepContext,
   call: CallOf<"fixedWindow">,
 ): ReplyOf<"slidingWindow"> {
-  const { limit, windowMs, nowMs, cost, charges } = call;
+  const { limit, windowMs, nowMs, cost } = call;
   const { used, usedBefore, ttlMs } = readCounters(context, call);
   const allowed =
     weightedPreviousCount(usedBefore, nowMs % windowMs, windowMs) + used + cost <= limit;
-  if (!allowed || !charges) return { allowed, used, usedBefore };
+  if (!allowed) return { allowed, used, usedBefore };
   context.rows.ofKey(call.key).set(call.counter, used + cost, ttlMs);
   return { allowed, used: used + cost, usedBefore };
 }
@@ -66,7 +66,7 @@ export function takeTokens(
 ): ReplyOf<"tokenBucket"> {
   const currentBucket = readBucket(context, call);
   const allowed = currentBucket.tokens >= call.cost;
-  if (!allowed || !call.charges) return { allowed, ...currentBucket };
+  if (!allowed) return { allowed, ...currentBucket };
   return {
     allowed,
     ...storeBucket(context, call, { ...currentBucket, tokens: currentBucket.tokens - call.cost }),

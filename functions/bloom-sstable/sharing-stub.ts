@@ -19,7 +19,7 @@ import {
   type SharedResult,
 } from "../../durable-objects/bloom-sstable/shared-calls.ts";
 import { collectInTick } from "../../shared/kernel/batching/tick.ts";
-import { isMissingMethod, type NamedObject } from "../runtime/durable-object-call.ts";
+import type { NamedObject } from "../runtime/durable-object-call.ts";
 
 /** As many writes as the store commits in one group. */
 const CALLS_MAX = 32;
@@ -107,11 +107,7 @@ async function sendTogether(members: Group["members"]): Promise<void> {
     // The stubs of deferred results would keep the session open, and the object awake.
     results[Symbol.dispose]?.();
   } catch (error) {
-    for (const member of members) {
-      // An earlier version of the object has run none of the calls.
-      if (isMissingMethod(error)) void settle(member);
-      else member.reject(error);
-    }
+    for (const member of members) member.reject(error);
   }
 }
 

@@ -40,13 +40,12 @@ import type { ObjectCallOptions } from "../runtime/durable-object-call.ts";
 export type LockServerStub = Pick<
   LockServer,
   | "acquire"
-  | "acquireAll"
   | "leave"
   | "heartbeat"
   | "release"
   | "force"
   | "forced"
-  | "state"
+  | "inspect"
   | "held"
   | "edges"
   | "check"
@@ -134,10 +133,7 @@ function prepareRequest(
   return {
     send: (waitedMs: number) =>
       context.callSpace(
-        (stub) =>
-          isMultiLock
-            ? stub.acquireAll(space, { ...args, locks, waitedMs })
-            : stub.acquire(space, { ...args, waitedMs }),
+        (stub) => stub.acquire(space, { ...args, ...(isMultiLock && { locks }), waitedMs }),
         { isImmediate: params.waitMs === 0 },
       ),
     leave: (retries = LEAVE_RETRIES) =>
@@ -236,12 +232,10 @@ export function extendLease(
 export function readState(context: LockContext, lock: string): Promise<StateResult> {
   const { space, callSpace } = context;
   return retryUntilMajority<StateResult>(context, {
-    async send(timeoutMs) {
-      const options = { timeoutMs: Math.max(timeoutMs, STATE_TIMEOUT_MS_MIN) };
-      const found = await callSpace((stub) => stub.state(space, lock, true), options);
-      // During a deployment, an older version of the object returns null.
-      return found ?? { kind: "too_few_nodes", trips: 1 };
-    },
+    send: (timeoutMs) =>
+      callSpace((stub) => stub.inspect(space, lock), {
+        timeoutMs: Math.max(timeoutMs, STATE_TIMEOUT_MS_MIN),
+      }),
     pauseMs(calls, result) {
       const isDown = result.kind === "too_few_nodes" && result.isDown;
       return isDown && calls === 1 ? null : exponentialDelayMs(calls - 1, STATE_BACKOFF);

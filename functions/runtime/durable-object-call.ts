@@ -16,6 +16,7 @@ import type { Deadline } from "../../shared/kernel/deadline.ts";
 import {
   isStorageFull,
   isSubrequestLimit,
+  MISSING_METHOD,
   OBJECT_OVERLOADED,
   type Outcome,
   SQLITE_FULL,
@@ -228,8 +229,8 @@ export function callObject<Reply>(
   );
 }
 
-/** Whether the object lacks the method that was called. During a deployment, it may still run an older version of its class. */
-export function isMissingMethod(error: unknown): boolean {
+/** Whether the object lacks the method that was called. */
+function isMissingMethod(error: unknown): boolean {
   return error instanceof Error && error.message.includes("RPC receiver does not implement");
 }
 
@@ -240,6 +241,9 @@ function toFailure(error: unknown, outcome: Outcome): UpstreamError {
   if (error instanceof TimedOut) return failure("timeout", outcome);
   if (error instanceof Error && error.message.includes(OLD_RUNTIME_MESSAGE))
     return failure("refused", "not_applied", OLD_RUNTIME);
+  // In a deployment, the caller and the object may run different code. A method is renamed when its meaning changes, so
+  // such a call ends here. An object that calls another must not let this error escape after it has written.
+  if (isMissingMethod(error)) return failure("refused", "not_applied", MISSING_METHOD);
   const { overloaded, durableObjectReset, remote } = asRecord(error);
   // An object may be reset after it has stored a write, whatever the reason for the reset.
   const outcomeIfRejected = durableObjectReset === true ? outcome : "not_applied";

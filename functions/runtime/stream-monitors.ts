@@ -68,7 +68,7 @@ export function streamMonitor(
         return connection && (await awaitWake(connection, scope, { waitMs, expiresInMs }));
       });
       if (wake !== null) return wake;
-      // An older version of the object does not accept WebSockets, so fall back to RPC.
+      // A framework's dev server relays no WebSocket to the object, so fall back to RPC.
       return await callMonitor(topic, longPoll, (stub) =>
         stub.next(group, waiter, Math.min(waitMs, expiresInMs), dueInMs),
       );

@@ -82,10 +82,9 @@ export function secondaryStorage(values: Storage, clock: Clock = PLATFORM.clock)
         try {
           return await values.increment(name, { ttlMs });
         } catch (error) {
-          const { code } = asRecord(error);
-          if (code !== "not_a_number") throw error;
+          if (asRecord(error)["code"] !== "not_a_number") throw error;
         }
-        // A `Counter` keeps its format until its window ends, because Workers of an earlier version may still share it.
+        // The key holds a `Counter`, which keeps counting until its window ends.
         const stored = await values.entry<Counter | number>(name);
         if (stored === null || typeof stored.value === "number") continue;
         const remainingMs = stored.value.untilMs - clock();

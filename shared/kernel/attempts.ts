@@ -17,6 +17,7 @@ import { type Deadline, WRITE_EXPIRY_MARGIN_MS } from "./deadline.ts";
 import {
   type Dependency,
   isObjectOverloaded,
+  MISSING_METHOD,
   OBJECT_OVERLOADED,
   SQLITE_FULL,
   STORE_DOWN,
@@ -78,6 +79,7 @@ const LASTING_ERROR_CODES: ReadonlySet<string | null> = new Set([
   "ERR",
   "XX000",
   SQLITE_FULL,
+  MISSING_METHOD,
   "TOO_FEW_REPLICAS",
 ]);
 /** After this many quick retries of such an error, a few more are spread over the time until the write expires. */

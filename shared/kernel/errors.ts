@@ -84,6 +84,9 @@ export function isObjectOverloaded(error: unknown): boolean {
   return error instanceof UpstreamError && error.storeCode === OBJECT_OVERLOADED;
 }
 
+/** The `storeCode` when a Durable Object lacks the method that was called, until a deployment is complete. */
+export const MISSING_METHOD = "MISSING_METHOD";
+
 /** The `storeCode` of a call that gives up, because it has failed as others have for seconds (`outage-rule.ts`). */
 export const STORE_DOWN = "STORE_DOWN";
 

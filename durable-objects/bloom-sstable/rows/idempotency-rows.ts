@@ -7,12 +7,14 @@
  * much as the write itself. The table `ops` holds the results of groups that have no log row, or whose log rows have
  * been flushed.
  */
+
 import {
   type KnownOp,
   opsText,
   parseOps,
 } from "../../../shared/protocols/records/write-conditions.ts";
 import { Corrupt, type CorruptLocation } from "../corruption.ts";
+import { lacksChecksum } from "../migrations.ts";
 import { checksummedText, isIntact, parseChecksummedText } from "./checksummed-text.ts";
 import { MIRRORED_COLUMNS, MirroredRows } from "./mirrored-rows.ts";
 import type { Sql } from "./sql.ts";
@@ -37,9 +39,6 @@ const SCHEMA = `
   CREATE TABLE IF NOT EXISTS ops (place INTEGER PRIMARY KEY, until_ms INTEGER NOT NULL, known TEXT NOT NULL);
 `;
 
-/** Earlier versions stored plain text, which ends with a semicolon. Checksummed text ends with a quotation mark. */
-const isLegacy = (known: string) => known.endsWith(";");
-
 /** Serializes the results of writes. Returns an empty string if there are none. */
 export function serializeOps(ops: readonly KnownOp[]): string {
   return ops.length === 0 ? "" : checksummedText(opsText(ops));
@@ -47,7 +46,7 @@ export function serializeOps(ops: readonly KnownOp[]): string {
 
 /** Parses the output of `serializeOps`. Returns an empty list if both copies are damaged. */
 export function deserializeOps(known: string): readonly KnownOp[] {
-  return parseOps(parseChecksummedText<string>(known) ?? (isLegacy(known) ? known : ""));
+  return parseOps(parseChecksummedText<string>(known) ?? (lacksChecksum(known) ? known : ""));
 }
 
 /** The rows of `ops` up to `lastPlace`, a rowid, are obsolete once a flush completes, except for `retainedPlaces`. */
@@ -142,7 +141,7 @@ export class OpRows {
   damaged(): readonly CorruptLocation[] {
     const damaged: CorruptLocation[] = [];
     for (const { place, known } of this.#readAllRows()) {
-      if (isIntact(known) || isLegacy(known)) continue;
+      if (isIntact(known) || lacksChecksum(known)) continue;
       const detail =
         parseChecksummedText(known) === null
           ? "the row is damaged: after a restart, a retry of one of its writes would be applied again"

@@ -4,6 +4,7 @@
  * hide a string nor assign it to another name.
  */
 import { Corrupt, type CorruptLocation } from "../corruption.ts";
+import { takeUnmirroredRows } from "../migrations.ts";
 import { textOfKey } from "../table/byte-key.ts";
 import { decodeSingleCopy, encodeSingleCopy } from "./checksummed-text.ts";
 import type { Sql } from "./sql.ts";
@@ -38,9 +39,9 @@ export class MirroredRows {
     this.#sql = sql;
     this.table = table;
     this.#lostMessage = lost;
-    const legacyRows = this.#takeLegacyRows();
+    const unmirrored = takeUnmirroredRows(sql, table);
     sql.run(schema);
-    for (const { name, until_ms, text } of legacyRows) this.put({ name, text }, until_ms);
+    for (const { name, until_ms, text } of unmirrored) this.put({ name, text }, until_ms);
   }
 
   /**
@@ -93,17 +94,5 @@ export class MirroredRows {
         return { table: this.table, block: null, detail };
       });
     return { corrupt, last: checkedRows.at(-1)?.name ?? null };
-  }
-
-  /** Earlier versions stored one row for each name, without a checksum. Returns these rows and drops their table. */
-  #takeLegacyRows() {
-    const columns = this.#sql.all<{ name: string }>(`PRAGMA table_info(${this.table})`);
-    const [first] = columns;
-    if (first === undefined || columns.some(({ name }) => name === "copy")) return [];
-    const rows = this.#sql.all<NamedText & { readonly until_ms: number }>(
-      `SELECT ${first.name} AS name, until_ms, known AS text FROM ${this.table} ORDER BY until_ms`,
-    );
-    this.#sql.run(`DROP TABLE ${this.table}`);
-    return rows;
   }
 }

@@ -10,9 +10,9 @@
  * retried under a new ID, and the first table is unharmed.
  */
 import { concatBytes } from "../../../shared/kernel/encoding/concat-bytes.ts";
+import { withTableParts } from "../migrations.ts";
 import { hasTable, type Sql } from "../rows/sql.ts";
 import { hash64 } from "../table/hash64.ts";
-import { withLegacyTables } from "./legacy-tables.ts";
 import type { TableStorage } from "./table-storage.ts";
 
 /** Smaller chunks would make reading a block cheaper, but each row is billed. */
@@ -37,7 +37,7 @@ const TABLE_IDS = `
 `;
 
 export function sqliteTables(sql: Sql): TableStorage {
-  return withLegacyTables(sql, chunkedTables(sql));
+  return withTableParts(sql, chunkedTables(sql));
 }
 
 function chunkedTables(sql: Sql): TableStorage {

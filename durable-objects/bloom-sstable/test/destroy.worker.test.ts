@@ -10,7 +10,7 @@ import { TestStore } from "./store.ts";
 const { TEST_TABLES } = env as unknown as { readonly TEST_TABLES: R2Bucket };
 const QUARANTINE_MS = 120_000;
 const ALL = { prefix: "", start: "", end: null, limit: 100 };
-const REJECTED = { answer: { kind: "full", isDestroyed: true } };
+const REJECTED = { answer: { kind: "destroyed" } };
 const WRITTEN = { answer: { kind: "written" } };
 const NOTHING = { tables: [], files: 0, isListed: false };
 
@@ -135,7 +135,7 @@ class Fixture {
   }
 
   async keys() {
-    const reply = await this.object.list(ALL);
+    const reply = await this.object.scan(ALL);
     return reply.kind === "answered" ? reply.answer?.items.map(({ key }) => key) : reply;
   }
 
@@ -297,7 +297,7 @@ describe("destroy", () => {
   it("ends snapshots, and releases the store's memory", () =>
     withStore(async (store) => {
       await store.fill();
-      const first = await store.object.list({ ...ALL, limit: 1, snapshot: "new" });
+      const first = await store.object.scan({ ...ALL, limit: 1, snapshot: "new" });
       const snapshot = first.kind === "answered" ? first.answer?.snapshot : undefined;
       expect(snapshot).toBeDefined();
       const memoryBytes = async () => {
@@ -310,7 +310,7 @@ describe("destroy", () => {
       const resume = await paused;
       expect(await memoryBytes()).toBeLessThan(before);
       await Promise.all([resume(), destroying]);
-      expect(await store.object.list({ ...ALL, snapshot })).toMatchObject({ answer: null });
+      expect(await store.object.scan({ ...ALL, snapshot })).toMatchObject({ answer: null });
     }));
 
   it("sweeps the upload of a compaction that it has interrupted", () =>

@@ -101,7 +101,7 @@ describe("waking a store with many tables and a long history", () => {
 
         const get = await wake(state, (object) => object.get("key-7"));
         const query = { prefix: "key-", start: "key-8", end: "key-82", limit: 3 };
-        const list = await wake(state, (object) => object.list(query));
+        const list = await wake(state, (object) => object.scan(query));
         expect([get.result.kind, list.result.kind]).toEqual(["answered", "answered"]);
         expect([get.written, list.written]).toEqual([0, 0]);
         const increment = (id: string) =>
@@ -130,7 +130,7 @@ describe("a store that was never written", () => {
       const calls = await wake(state, async (object) => [
         await object.get("a"),
         await object.mget(["a"]),
-        await object.list({ prefix: "", start: "", end: null, limit: 1 }),
+        await object.scan({ prefix: "", start: "", end: null, limit: 1 }),
         await object.stats(),
         await object.verify(""),
         await object.flush(),

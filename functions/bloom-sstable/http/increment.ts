@@ -15,7 +15,7 @@ import { ErrorReply } from "../../http/problems/problem.ts";
 import { json } from "../../http/reply.ts";
 import { buildOpAsync } from "../../http/request/idempotency-key.ts";
 import { parseFence } from "../../http/request/precondition.ts";
-import { orOutdated, writeUntilKnown } from "./call-store.ts";
+import { writeUntilKnown } from "./call-store.ts";
 import { reject } from "./problems.ts";
 import type { INCREMENT } from "./schema.ts";
 
@@ -37,7 +37,7 @@ export async function incrementKey(
   const reply = await writeUnlessForgotten(call, { op: { ...op, id }, condition }, (sent) =>
     writeUntilKnown(call, (stub, expiresAtMs) => {
       const write = { key, by, min, max, ttlMs, ...sent, expiresAtMs };
-      return orOutdated(() => (isBounded ? stub.incrementBounded(write) : stub.increment(write)));
+      return stub.increment(write);
     }),
   );
   if (reply instanceof ErrorReply) return reply;

@@ -45,16 +45,6 @@ const MGET_REPLY_MEMORY: ReplySize<readonly (ReadValue | null)[]> = {
   sizeOf: (read) => read.reduce((sum, item) => sum + (item?.value.length ?? 0), 0),
 };
 
-/**
- * The position at which the next page of a listing starts (see `key-cursor.ts`). A legacy cursor is just the key, and
- * is valid only if the store has an entry for that key.
- */
-export interface Cursor {
-  /** The last key of the previous page. */
-  readonly key: string;
-  readonly isLegacy: boolean;
-}
-
 /** Identifies a listing: its store and its direction. */
 export interface ListRef extends StoreRef {
   readonly isReversed: boolean;
@@ -64,19 +54,10 @@ function encodeCursor(list: ListRef, key: string): string {
   return keyCursor(listName(list), key, listOrder(list));
 }
 
-/**
- * A cursor for the opposite direction is treated as a legacy cursor, and is then rejected because no store has such a
- * key.
- */
-function decodeCursor(list: ListRef, text: string): Cursor {
-  const key = parseKeyCursor(listName(list), text, listOrder(list));
-  return { key: key ?? text, isLegacy: key === null };
-}
-
 const listName = ({ tenant, store }: StoreRef) => `${tenant}/${store}`;
 const listOrder = ({ isReversed }: ListRef): Order => (isReversed ? "2" : "1");
 
-/** Ends a listing whose snapshot is lost, or whose legacy cursor is a key for which the store has no entry. */
+/** Ends a listing whose snapshot is lost. */
 const BAD_CURSOR_PAGE = { items: [], next: null, isBadCursor: true };
 
 const SNAPSHOT_LOST = {
@@ -89,14 +70,12 @@ export async function listKeys(call: StoreCall, params: z.output<typeof LIST.que
   const { cursor, start, end = null, prefix, limit, firstLineOf } = params;
   const isReversed = params.reverse === "true";
   const list = { ...getStoreRef(call), isReversed };
-  const requestCursor = cursor === "" ? null : decodeCursor(list, cursor);
-  if (requestCursor !== null && !isPlausible(requestCursor, { prefix, start, end })) {
-    return reject("bad_cursor");
-  }
+  const after = cursor === "" ? null : parseKeyCursor(listName(list), cursor, listOrder(list));
+  if (cursor !== "" && !after?.startsWith(prefix)) return reject("bad_cursor");
   const { attempts } = call.deps;
   let { snapshot } = params;
   const page = await skipEmptyPages(attempts.deadline, async (from: string | null) => {
-    const previous = from === null ? requestCursor : { key: from, isLegacy: false };
+    const previous = from ?? after;
     const query: ListQuery = {
       prefix,
       limit,
@@ -110,19 +89,10 @@ export async function listKeys(call: StoreCall, params: z.output<typeof LIST.que
     };
     const listResult = await withReplyMemory(call, LIST_REPLY_MEMORY, () =>
       attemptRead(attempts, (timeoutMs) =>
-        callRequestStore(
-          call,
-          (stub) => (isReversed ? stub.listReversed(query) : stub.list(query)),
-          {
-            timeoutMs,
-          },
-        ),
+        callRequestStore(call, (stub) => stub.scan(query), { timeoutMs }),
       ),
     );
-    // After a rollback, an older version of the object ignores the snapshot's name.
-    if (listResult === null || (snapshot !== "new" && listResult.snapshot !== snapshot)) {
-      return BAD_CURSOR_PAGE;
-    }
+    if (listResult === null) return BAD_CURSOR_PAGE;
     snapshot = listResult.snapshot;
     return { ...listResult, isBadCursor: false };
   });
@@ -143,28 +113,18 @@ export async function listKeys(call: StoreCall, params: z.output<typeof LIST.que
 /** Compares keys as the store sorts them, which differs from the order of JavaScript strings. */
 const isBefore = (key: string, other: string) => byteKey(key) < byteKey(other);
 
-/** A legacy cursor outside the range is not looked up, because the response would reveal whether that key exists. */
-function isPlausible(
-  { key, isLegacy }: Cursor,
-  { prefix, start, end }: Pick<ListQuery, "prefix" | "start" | "end">,
-): boolean {
-  if (!key.startsWith(prefix)) return false;
-  return !isLegacy || (!isBefore(key, start) && (end === null || isBefore(key, end)));
-}
-
 /**
  * Returns the part of the range that follows the last key of the previous page. That key may lie outside the range,
  * because a cursor can come from an untrusted client, and a range such as "the last hour" moves between pages.
  */
 function remainingRange(
   { start, end, isReversed }: Pick<ListQuery, "start" | "end" | "isReversed">,
-  { key, isLegacy }: Cursor,
-): Pick<ListQuery, "start" | "end" | "known"> {
+  key: string,
+): Pick<ListQuery, "start" | "end"> {
   // Appending a zero byte yields the smallest key after `key`.
-  const rest = isReversed
+  return isReversed
     ? { start, end: end !== null && isBefore(end, key) ? end : key }
     : { start: isBefore(key, start) ? start : `${key}\0`, end };
-  return isLegacy ? { ...rest, known: key } : rest;
 }
 
 /** Memory for a response: the values, their base64, and the response as text and as bytes. */

@@ -9,7 +9,7 @@ import { keyValueRoutes } from "../../http/key-value/routes.ts";
 import { empty, json } from "../../http/reply.ts";
 import { listStores, objectName } from "../store-calls.ts";
 import { writeBatch } from "./batch.ts";
-import { callRequestStore, getStoreRef, orOutdated, writeUntilKnown } from "./call-store.ts";
+import { callRequestStore, getStoreRef, writeUntilKnown } from "./call-store.ts";
 import { incrementKey } from "./increment.ts";
 import { COMPACT, DESTROY, FLUSH, STATS, VERIFY } from "./maintenance-schema.ts";
 import { listKeys, readKeys } from "./mget-and-list.ts";
@@ -32,12 +32,7 @@ const keyRoutes = keyValueRoutes(KEYS, {
     const value = call.bodyBytes;
     const storedContent = content === null ? null : { type: content.contentType, value, ttlMs };
     const write = { ...params, op: { ...op, id }, content: storedContent };
-    return writeUntilKnown(call, (stub, expiresAtMs) => {
-      const writeWithDeadline = { ...write, expiresAtMs };
-      return ttlMs === undefined
-        ? stub.write(writeWithDeadline)
-        : stub.writeExpiring(writeWithDeadline);
-    });
+    return writeUntilKnown(call, (stub, expiresAtMs) => stub.write({ ...write, expiresAtMs }));
   },
 });
 
@@ -55,8 +50,8 @@ export const bloomSstableRoutes = withErrorHandler(explainCorruptStore, [
   }),
   endpoint("DELETE /stores/{store}", DESTROY, async (call) => {
     const name = objectName(call.deps.config.instance, getStoreRef(call));
-    const { kind } = await callRequestStore(call, (stub) => orOutdated(() => stub.destroy(name)));
-    return kind === "outdated" ? reject("outdated_object") : empty(204);
+    await callRequestStore(call, (stub) => stub.destroy(name));
+    return empty(204);
   }),
   ...withPrefix("/stores/{store}", keyRoutes),
   endpoint("POST /stores/{store}/keys/{key}/increment", INCREMENT, (call) =>

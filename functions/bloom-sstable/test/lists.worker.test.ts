@@ -89,15 +89,6 @@ describe("a list of measurements", () => {
     expect(body.items).toMatchObject([{ key: "😀" }]);
   });
 
-  it("takes a plain key as its cursor only within the range", async ({ expect }) => {
-    const { list } = await filled();
-    const range = { start: "attic/2026-05-03", end: "b" };
-    expect((await list({ ...range, cursor: "attic/2026-05-03" })).items).toHaveLength(2);
-    for (const cursor of ["attic/2026-05-01", "attic/2026-05-00", "cellar/2026-05-01"]) {
-      expect(await list({ ...range, cursor })).toBe("bad_cursor");
-    }
-  });
-
   it("finds the next key after thousands of deleted keys, in both directions", async ({
     expect,
   }) => {
@@ -149,19 +140,16 @@ describe("a list with a snapshot", () => {
     expect(await next()).toMatchObject({ items: TIMES.slice(1).map((key) => ({ key })), snapshot });
   });
 
-  it.for([
-    ["is lost", null],
-    ["is ignored after a rollback", { items: [], next: null }],
-  ] as const)(
-    "fails if the snapshot %s after a page of deleted keys",
-    async ([, answer], { expect, onTestFinished }) => {
-      const { snapshot, next } = await started();
-      const list = vi
-        .spyOn(SstableStore.prototype, "list")
-        .mockResolvedValueOnce({ kind: "answered", answer: { items: [], next: "b", snapshot } })
-        .mockResolvedValueOnce({ kind: "answered", answer });
-      onTestFinished(() => list.mockRestore());
-      expect([await next(), list.mock.calls.length]).toEqual(["bad_cursor", 2]);
-    },
-  );
+  it("fails if the snapshot is lost after a page of deleted keys", async ({
+    expect,
+    onTestFinished,
+  }) => {
+    const { snapshot, next } = await started();
+    const list = vi
+      .spyOn(SstableStore.prototype, "scan")
+      .mockResolvedValueOnce({ kind: "answered", answer: { items: [], next: "b", snapshot } })
+      .mockResolvedValueOnce({ kind: "answered", answer: null });
+    onTestFinished(() => list.mockRestore());
+    expect([await next(), list.mock.calls.length]).toEqual(["bad_cursor", 2]);
+  });
 });

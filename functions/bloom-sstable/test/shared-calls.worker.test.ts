@@ -145,7 +145,7 @@ describe("parallel calls to a store", () => {
 
   it.for<[string, (send: Send) => Promise<unknown>]>([
     ["the response is lost", (send) => send("many").then(() => Promise.reject(new Error("lost")))],
-    ["the object is of an earlier version", (send) => send("noSuchMethod")],
+    ["the object lacks the method", (send) => send("noSuchMethod")],
   ])("are sent alone, and applied once, if %s", async ([, fail], { expect }) => {
     const { store, requests } = await open((method, send) =>
       method === "many" ? fail(send) : send(method),

@@ -271,9 +271,9 @@ export const STATS = {
           description:
             "Written items whose old value may still be cached, because Redis has not confirmed the removal. Null if Postgres is unavailable or not configured",
         }),
-        breaker: z.enum(["closed", "open", "half_open"]).meta({
+        breaker: z.enum(["closed", "open"]).meta({
           description:
-            "`open` if the responding isolate's recent requests to Redis have all failed. Only older versions report `half_open`",
+            "`open` if the responding isolate's recent requests to Redis have all failed",
         }),
       }),
     },

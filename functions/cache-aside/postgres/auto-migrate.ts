@@ -10,8 +10,8 @@
  *    is written so that only this service's tables can match it. The isolate caches which names exist.
  * 3. One request per isolate applies the schema while the others wait. After a failure, no request tries again for
  *    `MIGRATION_BACKOFF_MS`.
- * 4. If the tables of an earlier version cannot be migrated, the operations that they support keep working
- *    (`loadItem`). Writes use the previous function, which the current schema forwards to the new one.
+ * 4. If tables from before format 14 cannot be migrated, they are still read (`loadItem`), and written with the function
+ *    that came with them. The migration drops that function.
  * 5. The items count as lost only if the catalog confirms it. A dropped sequence, or a pooled connection with another
  *    client's search path, causes the same errors.
  */
@@ -32,10 +32,7 @@ const ATTEMPTS_MAX = 50;
 /** How often a statement is sent in the hope of a connection that can see the table. */
 const CONNECTION_ATTEMPTS_MAX = 4;
 
-/**
- * Until the current write function has worked, only one write in this time tries it. The others go straight to the
- * previous function, so they take one request each.
- */
+/** After a failed migration, writes go straight to the function of the unmigrated tables for this long. */
 export const WRITE_FALLBACK_MS = 60_000;
 
 /** `undefined_table`, `undefined_function` and `undefined_column` (PostgreSQL docs, appendix A). */
@@ -61,7 +58,6 @@ export interface MigrationState {
   /** Whether a migration is running or has failed. Expires after `MIGRATION_BACKOFF_MS`. */
   readonly progress: BoundedCache<"running" | "failed">;
   hasLegacyNames: boolean;
-  hasSeenWriteFunction: boolean;
   writeFallbackUntilMs: number;
   /** Whether a statement has succeeded since the last check for a lost table. */
   hasSeenTable: boolean;
@@ -71,7 +67,6 @@ export function createMigrationState(): MigrationState {
   return {
     progress: boundedCache({ entriesMax: 1, ttlMs: MIGRATION_BACKOFF_MS }),
     hasLegacyNames: false,
-    hasSeenWriteFunction: false,
     writeFallbackUntilMs: 0,
     hasSeenTable: false,
   };
@@ -94,11 +89,9 @@ export function withAutoMigration(
     progress.set(PROGRESS_KEY, "running", clock());
     try {
       await postgres.query(SCHEMA, []);
-      state.hasSeenWriteFunction = true;
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;
       progress.set(PROGRESS_KEY, "failed", clock());
-      state.hasSeenWriteFunction = false;
       warnOfFailure("cache-aside: could not apply schema.sql to Postgres", error);
     }
   };
@@ -125,17 +118,12 @@ export function withAutoMigration(
   };
   return {
     async query(text, parameters, options) {
-      const fallback = withPreviousFunction(text);
-      let statement = text;
-      if (fallback !== text && !state.hasSeenWriteFunction) {
-        if (clock() < state.writeFallbackUntilMs) statement = fallback;
-        else state.writeFallbackUntilMs = clock() + WRITE_FALLBACK_MS;
-      }
+      const fallback = forUnmigratedTables(text);
+      let statement = clock() < state.writeFallbackUntilMs ? fallback : text;
       for (let attempt = 1; ; attempt += 1) {
         try {
           const rows = await queryWithFallback(statement, parameters, options);
           state.hasSeenTable = true;
-          state.hasSeenWriteFunction ||= statement !== fallback;
           return rows;
         } catch (error) {
           if (!isUndefinedObjectError(error)) throw error;
@@ -145,9 +133,11 @@ export function withAutoMigration(
           continue;
         }
         const isFailed = progress.get(PROGRESS_KEY, clock()) === "failed";
-        if ((isFailed && statement === fallback) || attempt === ATTEMPTS_MAX)
-          throw schemaMissingError();
-        statement = fallback;
+        const canFallBack = isFailed && statement !== fallback;
+        state.writeFallbackUntilMs = canFallBack ? clock() + WRITE_FALLBACK_MS : 0;
+        if ((isFailed && !canFallBack) || attempt === ATTEMPTS_MAX) throw schemaMissingError();
+        statement = canFallBack ? fallback : text;
+        if (canFallBack) continue;
         if (progress.get(PROGRESS_KEY, clock()) === undefined) await migrate();
         else await jitteredPause(attempts, { minMs: POLL_INTERVAL_MS, maxMs: POLL_INTERVAL_MS });
       }
@@ -155,8 +145,8 @@ export function withAutoMigration(
   };
 }
 
-/** Returns a write that works before and after the migration. Other statements are unchanged. */
-function withPreviousFunction(text: string): string {
+/** Returns the write for tables from before format 14. Other statements are unchanged. */
+function forUnmigratedTables(text: string): string {
   return text.replace("items_write_v4(", "items_write_v3(");
 }
 

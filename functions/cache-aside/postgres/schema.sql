@@ -6,7 +6,7 @@
 -- Worker run side by side during a deploy.
 --
 -- Before format 5, the names had no `edge_kv_` prefix. Existing tables keep their names, because other programs write to
--- them and older Workers may still be running. `auto-migrate.ts` detects which names are in use.
+-- them. `auto-migrate.ts` detects which names are in use.
 DO $schema$
 DECLARE
   -- Whether the legacy `items` table is visible in the search path; null if there is no such table.
@@ -75,8 +75,8 @@ BEGIN
     CHECK ((value IS NULL) = (deleted_at IS NOT NULL))
   );
 
-  -- Recent writes whose condition did not hold, in the format of `ops`. They have their own column because the write
-  -- function of 0.6.0 trims `ops` by age alone. ALTER TABLE blocks reads even with IF NOT EXISTS, so check first.
+  -- Recent writes whose condition did not hold, in the format of `ops`. They have their own column and limit, so
+  -- that they never evict an applied write. ALTER TABLE blocks reads even with IF NOT EXISTS, so check first.
   DO $column$ BEGIN
     IF NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = 'edge_kv_items'::regclass AND attname = 'rejections') THEN
       ALTER TABLE edge_kv_items ADD COLUMN IF NOT EXISTS rejections jsonb NOT NULL DEFAULT '{}';
@@ -210,7 +210,7 @@ BEGIN
       OR (p_only_if = 'version' AND NOT (is_present AND item.version::text = p_only_version));
 
     -- Trims the list that this write joins. Unexpired records always stay, and the oldest of the others go first.
-    -- Rejections that 0.6.0 left in `ops` do not count against applied writes.
+    -- Before format 14, `ops` also held rejections. Those do not count against applied writes.
     still_known := CASE WHEN is_rejected THEN item.rejections ELSE item.ops END;
     SELECT still_known - coalesce(array_agg(o.key) FILTER (
           WHERE o.until_ms + CASE WHEN o.has_key AND o.place < known_max THEN repeats_kept_ms ELSE 0 END <= now_ms
@@ -268,13 +268,8 @@ BEGIN
   END
   $write$;
 
-  -- The name that older Workers call. Its contract is unchanged, and forwarding lets them replay the rejections of
-  -- newer Workers. An older Worker that applies its own schema restores its own function, which ignores `rejections`.
-  CREATE OR REPLACE FUNCTION edge_kv_items_write_v3(
-    p_instance text, p_tenant text, p_id text, p_value json, p_op text, p_body text, p_nonce text,
-    p_expires_at_ms bigint, p_only_if text, p_only_version text,
-    OUT kind text, OUT at_version bigint, OUT created boolean, OUT replayed boolean, OUT now_ms bigint
-  ) LANGUAGE sql AS 'SELECT * FROM edge_kv_items_write_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)';
+  -- Tables from before format 14 come with this function. It ignores `rejections`, so it must not outlive the migration.
+  DROP FUNCTION IF EXISTS edge_kv_items_write_v3;
   $tables$, 'edge_kv_', name_prefix);
 
   -- Neon's Data API can grant its two roles every new table. The policy compares names, because those roles may not
@@ -288,15 +283,6 @@ BEGIN
     EXECUTE format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', new_table);
   END LOOP;
 
-  -- Stops older Workers from creating unprefixed tables, whose items would later be unreachable. Their schema would have
-  -- to replace one of these functions, which Postgres rejects because the return type differs.
-  IF is_visible IS NULL AND to_regproc('items_new_version') IS NULL THEN
-    CREATE FUNCTION items_new_version() RETURNS void LANGUAGE sql AS '';
-  END IF;
-  IF is_visible IS NULL AND to_regproc('items_write_v2') IS NULL THEN
-    CREATE FUNCTION items_write_v2(text, text, text, json, text, text, text, bigint, text, text) RETURNS void
-      LANGUAGE sql AS '';
-  END IF;
   PERFORM set_config('search_path', original_path, true);
 END
 $schema$;

@@ -71,7 +71,7 @@ describe("too few nodes", () => {
     onTestFinished(() => void vi.useRealTimers());
     for (const outcome of ["not_applied", "unknown"] as const) {
       const { call } = serviceOver({
-        state: async () => null,
+        inspect: async () => ({ kind: "too_few_nodes", ...EFFORT }),
         force: async () => ({ kind: "too_few_nodes", outcome, trips: 2 }),
       });
       const read = await call("GET", "/s/locks/a");
@@ -87,7 +87,7 @@ describe("too few nodes", () => {
     const { call } = serviceOver({
       acquire: async () => rejected,
       heartbeat: async () => rejected,
-      state: async () => rejected,
+      inspect: async () => rejected,
       force: async () => ({ ...rejected, outcome: "not_applied" }),
     });
     for (const result of [
@@ -105,7 +105,7 @@ describe("too few nodes", () => {
     expect,
   }) => {
     const { call, takeMetrics } = serviceOver({
-      state: async () => ({ kind: "too_few_nodes", refusal: "MAX_REQUESTS", ...EFFORT }),
+      inspect: async () => ({ kind: "too_few_nodes", refusal: "MAX_REQUESTS", ...EFFORT }),
     });
     takeMetrics();
     await call("GET", "/s/locks/a");

@@ -13,7 +13,7 @@ describe("a forced release of another Redlock client's lease", () => {
         world.after(stopsAfterMs, () => {
           for (const id of NODES.slice(1)) network.stop(id);
         });
-        const forcing = await space.callSpace((stub) => stub.force(SPACE, "a", "operator"));
+        const forcing = await space.callSpace((stub) => stub.force(SPACE, "a", "operator", 1_500));
         const isKept = NODES.every((id) => space.nodes.get(id)?.setForeign("a", "g", 1) === false);
         const outcome = forcing.kind === "ended" ? forcing.kind : forcing.outcome;
         if (outcome === "not_applied") expect(isKept).toBe(true);

@@ -24,11 +24,11 @@ export class MultiLockChecker {
   }
 
   readonly acquireAll =
-    (stub: LockServerStub): LockServerStub["acquireAll"] =>
+    (stub: LockServerStub): LockServerStub["acquire"] =>
     async (of, sent) => {
       const { request, owner, locks = [] } = sent;
       this.#open.set(request, owner);
-      const result = await stub.acquireAll(of, sent);
+      const result = await stub.acquire(of, sent);
       this.#open.delete(request);
       const { kind } = result;
       if (kind === "granted") {

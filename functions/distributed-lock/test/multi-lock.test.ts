@@ -102,7 +102,7 @@ describe.for(STORE_MODES)("%s, several locks", (form) => {
   it("end together when an operator ends one", ({ expect }) =>
     tell(async ({ space, take, granted, beat }) => {
       const { lease } = await granted(take("ann", AB));
-      const forcing = await space.callSpace((stub) => stub.force(SPACE, "b", "operator"));
+      const forcing = await space.callSpace((stub) => stub.force(SPACE, "b", "operator", 1_500));
       expect(forcing.kind).toBe("ended");
       expect((await beat(lease)).kind).toBe("not_held");
       await granted(take("bob", AB));

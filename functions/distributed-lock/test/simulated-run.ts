@@ -113,8 +113,8 @@ class LockStory {
   #observed(stub: LockServerStub): LockServerStub {
     return {
       ...stub,
-      acquireAll: this.#several.acquireAll(stub),
       acquire: async (of, sent) => {
+        if (sent.locks) return await this.#several.acquireAll(stub)(of, sent);
         const { owner, lock, request } = sent;
         this.checker.asks(request, lock);
         const result = await stub.acquire(of, sent);

@@ -97,7 +97,7 @@ export class SimulatedSpace {
   /** Reads a lock's state once, and returns null if too few nodes respond. */
   async state(lock: string): Promise<LockState | null> {
     const result = await this.callSpace((stub) =>
-      stub.state({ instance: "i", tenant: "t", space: "s" }, lock),
+      stub.inspect({ instance: "i", tenant: "t", space: "s" }, lock),
     );
     return result?.kind === "found" ? result : null;
   }
@@ -188,7 +188,6 @@ type Check = (
 export function stubOf(space: LockSpace, check: Check, turn: GroupCommit): LockServerStub {
   return {
     acquire: (_, sent) => space.acquire(sent),
-    acquireAll: (_, sent) => space.acquire(sent),
     leave: async (_, call) => space.leave(call),
     heartbeat: (_, lock, lease, ttlMs) => space.heartbeat(lock, lease, ttlMs),
     async release(_, lock, lease, op) {
@@ -197,7 +196,7 @@ export function stubOf(space: LockSpace, check: Check, turn: GroupCommit): LockS
     },
     force: (_, ...given) => space.force(...given),
     forced: async () => [],
-    state: (_, lock) => space.state(lock),
+    inspect: (_, lock) => space.state(lock),
     held: async (_, page) => space.held(page),
     edges: async () => space.edges(),
     check: async (resource, fence) => check(resource, fence),

@@ -51,7 +51,7 @@ describe.for(ANSWERS_OF_NODES)("locks in a simulated world, %s,", ([form, ofNode
 });
 
 /** Takes the locks of a request one after the other, in any order, and holds them while it waits for the next one. */
-function oneByOne(stub: LockServerStub, givesBack: boolean): LockServerStub["acquireAll"] {
+function oneByOne(stub: LockServerStub, givesBack: boolean): LockServerStub["acquire"] {
   return async (of, { locks = [], ...sent }) => {
     const { owner, request } = sent;
     const taken: { readonly lock: string; readonly lease: string }[] = [];
@@ -115,7 +115,7 @@ const PLANTED: readonly (readonly [
       disguise: (stub, space) => ({
         ...stub,
         async release(_, lock) {
-          await space.force(lock, "a stale owner");
+          await space.force(lock, "a stale owner", 1_500);
           return "released";
         },
       }),
@@ -178,12 +178,22 @@ const PLANTED: readonly (readonly [
   [
     "several locks that are taken one by one, in any order",
     "cycle",
-    { disguise: (stub) => ({ ...stub, acquireAll: oneByOne(stub, true) }) },
+    {
+      disguise: (stub) => ({
+        ...stub,
+        acquire: (of, sent) => (sent.locks ? oneByOne(stub, true) : stub.acquire)(of, sent),
+      }),
+    },
   ],
   [
     "a lock that stays held when another one of its request is refused",
     "partial",
-    { disguise: (stub) => ({ ...stub, acquireAll: oneByOne(stub, false) }) },
+    {
+      disguise: (stub) => ({
+        ...stub,
+        acquire: (of, sent) => (sent.locks ? oneByOne(stub, false) : stub.acquire)(of, sent),
+      }),
+    },
   ],
 ];
 

@@ -3,6 +3,7 @@
  * Error details for a database that rejects all requests until someone changes its plan, its settings or a secret.
  */
 import {
+  MISSING_METHOD,
   OBJECT_OVERLOADED,
   SQLITE_FULL,
   SUBREQUEST_LIMIT_CODE,
@@ -70,6 +71,13 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
         "A Durable Object is overloaded, or was reset at one of Cloudflare's limits. An immediate retry would add to its load. Send fewer requests, or spread them over more stores, lock spaces or topics.",
       // At least the default deadline, so that clients do not retry within the same call.
       retryAfterMs: 10_000,
+    },
+  ],
+  [
+    MISSING_METHOD,
+    {
+      detail:
+        "A Durable Object runs another version of edge-kv-patterns than this Worker. Retry once the deployment is complete. If this persists, deploy the same version to every Worker that exports or binds the object.",
     },
   ],
   [

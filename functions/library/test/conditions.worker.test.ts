@@ -4,7 +4,7 @@ import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { restoreVersion } from "../../../shared/protocols/records/restore-version.ts";
 import type { BatchKey, BatchOperation, KvError, Values } from "../index.ts";
-import { BOARD, intercepted, newName, POLICY, TRANSPORTS } from "./transports.ts";
+import { BOARD, newName, POLICY, TRANSPORTS } from "./transports.ts";
 
 const FAILED = "precondition_failed";
 /** Not ASCII, because the store converts keys to bytes. */
@@ -239,19 +239,6 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       ]) {
         expect(await outcome(store.batch([put("a")], { checks }))).toBe("bad_body");
       }
-    });
-
-    it("fails on a Durable Object that would ignore it", async ({ expect }) => {
-      const released = /^writeBatch(Expiring|If|Incrementing)?$/;
-      const older = intercepted((method, send) => send(released.test(method) ? method : "missing"));
-      const store = transport(older).store(newName());
-      const options = { checks: [{ key: USER, ifAbsent: true }], increments: [{ key: "n" }] };
-      const batches = [options, options, { checks: [] }].map((own) => store.batch([put("a")], own));
-      expect(await Promise.all(batches.map(outcome))).toEqual([
-        "outdated_object",
-        "outdated_object",
-        "ok",
-      ]);
     });
   });
 });

@@ -103,17 +103,6 @@ describe.for(Object.entries(TRANSPORTS))("a counter %s", ([, transport]) => {
       await transport().lock(lock, (held) => add(store, { ...TAKE, held }));
       expect(await orCode(add(store, { ...TAKE, held: former }))).toBe("stale_fence");
     });
-
-    it("fails on a Durable Object that would ignore the bound", async ({ expect }) => {
-      const released = ["increment", "writeBatch", "writeBatchExpiring", "writeBatchIf"];
-      const older = intercepted((method, send) =>
-        send(released.includes(method) ? method : "missing"),
-      );
-      await expect(add(await storeWith(5, older), TAKE)).rejects.toMatchObject({
-        code: "outdated_object",
-        outcome: "not_applied",
-      });
-    });
   });
 
   it("changes with the rest of its batch or not at all, after the conditions", async ({

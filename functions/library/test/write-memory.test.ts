@@ -18,7 +18,7 @@ let responses: unknown[];
 
 function openStore() {
   const hang = () => new Promise((resolve) => responses.push(resolve));
-  const getByName = () => ({ write: hang, writeBatchChecking: hang });
+  const getByName = () => ({ write: hang, applyBatch: hang });
   return patternsOf(bloomSstable)({ SSTABLE_STORE: { getByName } }).store("hanging");
 }
 

@@ -22,7 +22,6 @@ import type {
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import {
   callNamedObject,
-  isMissingMethod,
   notBound,
   type ObjectBinding,
   type ObjectCallScope,
@@ -51,8 +50,8 @@ const COUNTER_OBJECT_COUNT = 32;
 const HOLD_TTL_MS = 10_000;
 
 export interface LimitCounterStub {
-  run<Name extends StepName>(step: Name, call: CallOf<Name>): Promise<ReplyOf<Name>>;
-  runIfExpected<Name extends StepName>(
+  perform<Name extends StepName>(step: Name, call: CallOf<Name>): Promise<ReplyOf<Name>>;
+  performIfExpected<Name extends StepName>(
     guessed: GuessedStep<Name>,
   ): Promise<VerifiedReply<Name> | null>;
 }
@@ -96,7 +95,7 @@ export function objectStore(deps: ObjectStoreDeps, space: LimitSpace): LimitStor
     timeout: Timeout | undefined,
     method: (stub: LimitCounterStub) => Promise<Reply>,
   ) => {
-    const isRead = "charges" in call ? !call.charges : !("operation" in call);
+    const isRead = "charges" in call ? !call.charges : !("cost" in call || "operation" in call);
     return callNamedObject(
       { traffic, after, deadline: attempts.deadline, clock: attempts.clock },
       { of: LIMIT_COUNTER, objects, name: objectName(objectFor(call)) },
@@ -105,7 +104,7 @@ export function objectStore(deps: ObjectStoreDeps, space: LimitSpace): LimitStor
     );
   };
   const runStep: LimitStore["run"] = (step, call, timeout) =>
-    send(call, timeout, (stub) => stub.run(step, call));
+    send(call, timeout, (stub) => stub.perform(step, call));
   const multiObjectSteps: { readonly [Name in StepName]?: Run<Name> } = {
     judgeLevels(call, timeout) {
       const timeouts = timeoutOptions(timeout);
@@ -131,7 +130,7 @@ export function objectStore(deps: ObjectStoreDeps, space: LimitSpace): LimitStor
       const policiesObject = objectName("policies");
       const counters = limitKeys(space).counters(expected.name);
       const guessed = { step, call, expected, policiesObject, counters };
-      const verified = await send(call, timeout, (stub) => runIfExpected(stub, guessed));
+      const verified = await send(call, timeout, (stub) => stub.performIfExpected(guessed));
       if (verified === null) throw new WrongGuess();
       await onStored(verified.text);
       if (verified.reply === null) throw new WrongGuess();
@@ -149,19 +148,6 @@ export function objectStore(deps: ObjectStoreDeps, space: LimitSpace): LimitStor
     },
   };
   return store;
-}
-
-/** Returns null if the object runs an older version, which lacks this method. */
-async function runIfExpected<Name extends StepName>(
-  stub: LimitCounterStub,
-  guessed: GuessedStep<Name>,
-): Promise<VerifiedReply<Name> | null> {
-  try {
-    return await stub.runIfExpected(guessed);
-  } catch (error) {
-    if (isMissingMethod(error)) return null;
-    throw error;
-  }
 }
 
 type Run<Name extends StepName> = (call: CallOf<Name>, timeout?: Timeout) => Promise<ReplyOf<Name>>;

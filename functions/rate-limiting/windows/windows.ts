@@ -97,7 +97,7 @@ export async function evaluateWindow(
 ): Promise<CheckResult> {
   const { algorithm, limit, windowMs, burst } = policy;
   const nowMs = Math.floor(clock());
-  const call = { key, limit, windowMs, nowMs, cost, charges: true } as const;
+  const call = { key, limit, windowMs, nowMs, cost };
   const counter = (windowsAgo: number) =>
     counterKey(keys, policy, key, Math.floor(nowMs / windowMs) - windowsAgo);
   switch (algorithm) {

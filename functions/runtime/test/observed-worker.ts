@@ -185,7 +185,6 @@ async function pause(): Promise<void> {
 }
 
 const app = createApp(createDepsFor(pause));
-const handlers: ExportedHandler<Env> = deployed.default;
 
 export const observedWorker = {
   async fetch(request, env, context) {
@@ -204,8 +203,6 @@ export const observedWorker = {
         seen.open -= 1;
       }
     }
-    const tick = { scheduledTime: Date.now(), cron: "", noRetry() {} };
-    if (work === "tick") await handlers.scheduled?.(tick, env, tracked);
     if (work === "evict") await everyObject(env, (stub) => stub.observedEvict().catch(() => {}));
     return Response.json(await observe(env, Number(ms)));
   },

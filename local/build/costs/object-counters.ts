@@ -66,7 +66,7 @@ export function counting(worker: Worker, exports: Readonly<Record<string, unknow
 
 function countCalls(prototype: object, name: string): void {
   const method = Reflect.get(prototype, name);
-  // A method that another one starts, as `writeBatchSending` starts `writeBatch`, is no request.
+  // A method that another one starts, as `many` starts `write`, is no request.
   Reflect.set(prototype, name, function (this: object, ...args: unknown[]) {
     if (runningMethods === 0) objectRequests += 1;
     runningMethods += 1;

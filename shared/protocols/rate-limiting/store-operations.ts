@@ -124,7 +124,7 @@ export interface LevelRules extends Keyed {
    * For a quota, the number of a period, followed by the start times of that period and the next ones. Otherwise null.
    */
   readonly periods: readonly number[] | null;
-  /** How much longer than usual a quota's level is retained. Versions before 0.9.0 neither send nor read it. */
+  /** How much longer than usual a quota's level is retained. */
   readonly extraTtlMs?: number;
   /** `<limit> <windowMs> <burst>` of other policies with this name. */
   readonly others: readonly string[];
@@ -194,8 +194,6 @@ interface ReadWindows {
 
 interface Charge {
   readonly cost: number;
-  /** Always true. Durable Objects of an earlier version charge only if this is set. */
-  readonly charges: true;
 }
 
 type AllowedFlag = Pick<CheckResult, "allowed">;

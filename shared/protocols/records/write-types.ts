@@ -61,10 +61,7 @@ export interface RecordWrite {
 export interface Retention {
   /** There have been so many writes in the last minute that an attempt may have been applied and then evicted. */
   readonly mayHaveForgotten?: boolean;
-  /**
-   * With `mayHaveForgotten`: no write that arrived less than this long ago has been evicted. A Durable Object of 0.11.0
-   * omits it.
-   */
+  /** With `mayHaveForgotten`: no write that arrived less than this long ago has been evicted. */
   readonly remembersMs?: number;
 }
 

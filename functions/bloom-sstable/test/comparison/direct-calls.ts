@@ -19,7 +19,7 @@ function toCall(name: string, key: string): SharedCall {
   if (name === "read") return { method: "get", args: [key] };
   if (name === "miss") return { method: "get", args: [`${key}?`] };
   if (name === "list")
-    return { method: "list", args: [{ prefix: "", start: key, end: null, limit: PAGE_KEYS }] };
+    return { method: "scan", args: [{ prefix: "", start: key, end: null, limit: PAGE_KEYS }] };
   const id = `${Math.random()}`.padEnd(32, "0");
   const write = {
     key,

@@ -72,12 +72,6 @@ describe("the tables of a new database", () => {
     await again;
     expect(onEmptied).toHaveBeenCalledOnce();
   });
-
-  it("are not duplicated when a Worker of an earlier version runs later", async () => {
-    expect((await worker().put("a", "1")).status).toBe(201);
-    await expect(sql(EARLIER_SCHEMA)).rejects.toMatchObject({ storeCode: "42P13" });
-    expect(await tables()).toEqual(["edge_kv_items", "edge_kv_items_outbox"]);
-  });
 });
 
 describe("the tables created by an earlier version", () => {

@@ -65,9 +65,9 @@ const ABSENT = { kind: "absent" } as const;
 const REPLAYED_REJECTION = { kind: "refused", isReplayed: true };
 const NOW_MS = "(extract(epoch FROM clock_timestamp()) * 1000)::bigint";
 
-/** Writes as a Worker of 0.6.0 does, with the operation IDs `<name>1` to `<name><count>`. */
-const writeAs060 = (name: string, { count = 1, onlyIf = "any" } = {}) =>
-  sql(`SELECT kind, replayed FROM generate_series(1, ${count}) n, edge_kv_items_write_v3(
+/** Writes with the operation IDs `<name>1` to `<name><count>`. The default is the function of 0.6.0. */
+const writeInSql = (name: string, { count = 1, onlyIf = "any", using = "v3" } = {}) =>
+  sql(`SELECT kind, replayed FROM generate_series(1, ${count}) n, edge_kv_items_write_${using}(
     'test', 'app', 'stock', '1', '${name}' || n, 'hash', 'old', ${NOW_MS} + 13000, '${onlyIf}', NULL)`);
 
 /** Sets the expiry of all the records in a column, relative to now. */
@@ -100,15 +100,12 @@ describe("rejected writes", () => {
     expect(await rejections()).toBe(128);
   });
 
-  it("stay rejected once their condition holds, also through an older Worker", async () => {
+  it("stay rejected once their condition holds", async () => {
     await sql("UPDATE edge_kv_items SET value = NULL, deleted_at = now()");
     await expireIn("rejections", -30_000);
     expect(await write("lost1", ABSENT)).toMatchObject(REPLAYED_REJECTION);
     const expiry = await number("SELECT rejections -> 'lost1' ->> 'u' FROM edge_kv_items");
     expect(expiry).toBeGreaterThan(Date.now() - 30_000);
-    expect(await writeAs060("lost", { onlyIf: "absent" })).toEqual([
-      { kind: "refused", replayed: "t" },
-    ]);
   });
 
   it("are replayed even if an outdated record has the same ID", async () => {
@@ -117,12 +114,13 @@ describe("rejected writes", () => {
     expect(await write("first", ABSENT)).toMatchObject(REPLAYED_REJECTION);
   });
 
-  it("never evict an applied write, even when the function of 0.6.0 trims the row", async () => {
-    await writeAs060("race", { count: 130, onlyIf: "absent" });
+  it("never evict an applied write", async () => {
+    await writeInSql("race", { count: 130, onlyIf: "absent", using: "v4" });
     await expireIn("ops", -2_000);
     await expireIn("rejections", -1);
-    await sql(schemaOf060);
-    expect(await writeAs060("old")).toEqual([{ kind: "written", replayed: "f" }]);
+    expect(await writeInSql("other", { using: "v4" })).toEqual([
+      { kind: "written", replayed: "f" },
+    ]);
     expect(await write("first")).toMatchObject({ kind: "written", isReplayed: true });
     expect(await write("race1", ABSENT)).toMatchObject(REPLAYED_REJECTION);
   });
@@ -142,11 +140,11 @@ describe("rejected writes", () => {
 describe("the database of 0.6.0", () => {
   beforeEach(async () => {
     await sql(schemaOf060);
-    await writeAs060("won");
+    await writeInSql("won");
   });
 
   it("keeps its records and sequence, and its rejections no longer block writes", async () => {
-    await writeAs060("lost", { count: UNEXPIRED_WRITES_MAX - 1, onlyIf: "absent" });
+    await writeInSql("lost", { count: UNEXPIRED_WRITES_MAX - 1, onlyIf: "absent" });
     await expireIn("ops", 600_000);
     const { write } = startIsolate();
     expect(await write("valid")).toMatchObject({ kind: "written", version: "2" });
@@ -176,10 +174,18 @@ describe("the database of 0.6.0", () => {
     expect(onLost).not.toHaveBeenCalled();
   });
 
-  it("costs only one of many parallel writes extra requests", async () => {
-    const { write, query } = startIsolate();
-    await Promise.all(Array.from({ length: 20 }, (_, index) => write(`w${index}`)));
-    expect(query.mock.calls.length).toBeLessThanOrEqual(24);
+  it("no longer uses its own write function once the owner has migrated it", async () => {
+    spyOnLog("warn");
+    await run(`CREATE ROLE worker; GRANT USAGE ON SCHEMA public TO worker;
+      GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO worker;
+      GRANT USAGE ON edge_kv_items_version TO worker; SET ROLE worker`);
+    const { write, time } = startIsolate();
+    await write("a");
+    await sql("RESET ROLE");
+    await startIsolate().write("lost", ABSENT);
+    await run("UPDATE edge_kv_items SET value = NULL, deleted_at = now(); SET ROLE worker");
+    time.nowMs += WRITE_FALLBACK_MS / 2;
+    expect(await write("lost", ABSENT)).toMatchObject(REPLAYED_REJECTION);
   });
 
   it("can be purged without a migration", async () => {
@@ -225,7 +231,7 @@ describe("a dropped sequence", () => {
     await sql("DROP SEQUENCE edge_kv_items_version");
     await sql(schemaOf060);
     await sql(/SELECT setval[^;]*/.exec(await readDatabasesPage())?.[0] ?? "");
-    await writeAs060("b");
+    await writeInSql("b");
     expect(await version()).toBeGreaterThan(1e15);
   });
 });
@@ -288,7 +294,7 @@ describe("row-level security", () => {
       await run(`UPDATE ${table} SET version = 9; DELETE FROM ${table}`);
     }
     await expect(startIsolate().write("b")).rejects.toMatchObject(DENIED);
-    await expect(writeAs060("c")).rejects.toMatchObject(DENIED);
+    await expect(writeInSql("c", { using: "v4" })).rejects.toMatchObject(DENIED);
     await sql("RESET ROLE");
     expect(await version()).toBe(1);
     expect(await number("SELECT version FROM edge_kv_items_outbox")).toBe(1);

@@ -140,8 +140,8 @@ describe("a late retry of an increment or a batch", () => {
     await fillStore(store);
     expect(await retryBoth(store)).toMatchObject([TOO_LATE, TOO_LATE]);
 
-    // The library marks its own retry, here after a first attempt that never reaches the store. Like an object of
-    // 0.11.0, this one does not say how far back it remembers.
+    // The library marks its own retry, here after a first attempt that never reaches the store. The store
+    // does not say how far back it remembers.
     let firstCallAtMs: number | undefined;
     const env = intercepted(async (method, send) => {
       firstCallAtMs ??= Date.now();

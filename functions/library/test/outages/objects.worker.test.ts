@@ -12,6 +12,7 @@ import {
   createObjectLookup,
   objectBinding,
 } from "../../../runtime/durable-object-call.ts";
+import type { Kv } from "../../index.ts";
 import { newName, TRANSPORTS } from "../transports.ts";
 
 /** An `env` whose next call of the lock's `method` fails as it does when Cloudflare resets the object. */
@@ -45,7 +46,7 @@ describe.each(Object.entries(TRANSPORTS))(
     });
 
     it("another call keeps its pause", async () => {
-      const { calls, own } = resetDuring("state");
+      const { calls, own } = resetDuring("inspect");
       const input = { path: { space: "main", name: newName() }, deadlineMs: 10_000 };
       const { error } = await connect(own).request(
         "GET /distributed-lock/{space}/locks/{name}",
@@ -99,4 +100,36 @@ it.for([
     nowMs += pauseMs;
   }
   expect(await call(async () => "served")).toBe("served");
+});
+
+describe.concurrent("an object that lacks the method", () => {
+  /** The runtime itself reports the missing method. */
+  const lacking = (binding: string) => ({
+    getByName(name: string) {
+      const stub = Object(env)[binding].getByName(name);
+      const call = (...given: unknown[]) => stub.noSuchMethod(...given);
+      return new Proxy({}, { get: () => call });
+    },
+  });
+  const policy = {
+    name: "api",
+    algorithm: "fixed-window",
+    limit: 2,
+    windowMs: 60_000,
+    onError: "closed",
+  } as const;
+
+  it.for<[string, (kv: Kv) => Promise<unknown>]>([
+    ["SSTABLE_STORE", (kv) => kv.store(newName()).increment("n", { deadlineMs: 1_000 })],
+    ["LOCK_SERVER", (kv) => kv.lock(newName(), () => {}, { waitMs: 0 })],
+    ["LIMIT_COUNTER", (kv) => kv.limiter(policy).check("ann", { deadlineMs: 1_000 })],
+  ])("fails a call to %s as retryable and not applied", async ([binding, call], { expect }) => {
+    const own = { ...env, RATE_LIMIT_STORE: "durable-objects", [binding]: lacking(binding) };
+    await expect(call(TRANSPORTS["in a Worker"](own))).rejects.toMatchObject({
+      code: "durable_object_unavailable",
+      retryable: true,
+      outcome: "not_applied",
+      detail: expect.stringContaining("another version"),
+    });
+  });
 });

@@ -185,12 +185,12 @@ export class SstableStore extends Base {
     super(ctx, own);
   }
 
-  override async writeBatchSending(...args: Parameters<Base["writeBatchSending"]>) {
+  override async applyBatch(...args: Parameters<Base["applyBatch"]>) {
     const name = this.ctx.id.name ?? "";
     const point = world.crashPoints.get(name);
     world.crashPoints.delete(name);
     if (point === "before-commit") this.crash();
-    const written = await super.writeBatchSending(...args);
+    const written = await super.applyBatch(...args);
     if (point === "on-disk") await this.ctx.storage.sync();
     if (point !== undefined) this.crash();
     return written;
@@ -217,7 +217,7 @@ export class SstableStore extends Base {
 
 /** Whether a method is starting others, as `many` does. They belong to its event. */
 let isNested = false;
-const EVENTS = ["alarm", "writeBatch", "many", "get", "flush", "stats", "destroy"] as const;
+const EVENTS = ["alarm", "applyBatch", "many", "get", "flush", "stats", "destroy"] as const;
 for (const method of EVENTS) {
   Reflect.set(SstableStore.prototype, method, function (this: SstableStore, ...args: unknown[]) {
     const run = () => Reflect.apply(Base.prototype[method], this, args);

@@ -39,7 +39,7 @@ interface AppOptions {
   readonly hasMonitor?: boolean;
   readonly hasBucket?: boolean;
   /** Another Worker that owns the stores: this app with another `INSTANCE`, or other code. */
-  readonly owner?: { readonly instance?: string; readonly code?: string };
+  readonly owner?: { readonly instance?: string };
   /** Keeps the data here for the next app. The handlers then run in another isolate, so their requests are not counted. */
   readonly folder?: string;
 }
@@ -91,7 +91,7 @@ export async function startApp({ redis, hasMonitor = true, hasBucket, owner, fol
     },
     {
       ...whole,
-      ...moduleWorker(owner?.code ?? code),
+      ...moduleWorker(code),
       name: "owner",
       bindings: { ...whole.bindings, INSTANCE: owner?.instance ?? instance },
     },

@@ -97,10 +97,6 @@ describe("a caller that may write the store", () => {
 });
 
 describe("the Worker that owns the store", { tags: "exhaustive" }, () => {
-  const OLDER_OWNER = `import { DurableObject } from "cloudflare:workers";
-    export class SstableStore extends DurableObject {}
-    export class StreamMonitor extends DurableObject {}
-    export default { fetch() {} };`;
   const notConfigured = (cause: string) => ({
     code: "not_configured",
     outcome: "not_applied",
@@ -142,11 +138,5 @@ describe("the Worker that owns the store", { tags: "exhaustive" }, () => {
     const store = split.openStore();
     await store.db.batch(ROW, { send: messagesTo("orders", [1]) });
     await expect.poll(store.outbox).toEqual([]);
-  });
-
-  it("rejects the batch if it is older", async ({ onTestFinished }) => {
-    const split = await startApp({ redis, owner: { code: OLDER_OWNER } });
-    onTestFinished(split.stop);
-    await expect(send(split)).rejects.toMatchObject({ code: "outdated_object" });
   });
 });

@@ -69,8 +69,8 @@ export class TestObjects {
       return way.carry?.("durable-object", send, options) ?? send();
     };
     const getByName = (name: string): LimitCounterStub => ({
-      run: (step, call) => carry(step, () => runIn(name)(step, call)),
-      runIfExpected: (guessed) =>
+      perform: (step, call) => carry(step, () => runIn(name)(step, call)),
+      performIfExpected: (guessed) =>
         carry(guessed.step, () =>
           runIfExpected(guessed, { policies: runIn(guessed.policiesObject), counts: runIn(name) }),
         ),

@@ -55,13 +55,13 @@ describe("a limiter without Redis", () => {
         createObjectLookup(bindings)(objectBinding<LimitCounterStub>("LIMIT_COUNTER"))?.(name) ??
         expect.unreachable();
       const recording: LimitCounterStub = {
-        run(step, call) {
+        perform(step, call) {
           calls.push(step);
-          return stub.run(step, call);
+          return stub.perform(step, call);
         },
-        runIfExpected(guessed) {
+        performIfExpected(guessed) {
           calls.push(`guessed ${guessed.step}`);
-          return stub.runIfExpected(guessed);
+          return stub.performIfExpected(guessed);
         },
       };
       return recording;

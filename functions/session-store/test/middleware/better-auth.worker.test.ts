@@ -143,31 +143,4 @@ describe("the counters of secondaryStorage on kv.store", () => {
     expect([await at(1_000_000), await at(1_000_001)]).toEqual([1, 2]);
     expect((await store.list()).items).toMatchObject([{ value: 2 }]);
   });
-
-  it("keep counting while the Durable Object has no `increment`", async ({ expect }) => {
-    const name = `counters-${crypto.randomUUID()}`;
-    const getByName = (id: string) => {
-      const stub = env.SSTABLE_STORE.getByName(id);
-      // The runtime itself reports the missing method.
-      return new Proxy(
-        {},
-        { get: (_, method) => Reflect.get(stub, method === "increment" ? "missing" : method) },
-      );
-    };
-    const outdated = patterns({ ...env, SSTABLE_STORE: { getByName } }).store(name);
-    await expect(outdated.increment("n")).rejects.toMatchObject({
-      code: "outdated_object",
-      outcome: "not_applied",
-    });
-    const counts = [];
-    for (const store of [
-      patterns(env).store(name),
-      outdated,
-      outdated,
-      patterns(env).store(name),
-    ]) {
-      counts.push(await secondaryStorage(store).increment("a", 600));
-    }
-    expect(counts).toEqual([1, 2, 3, 4]);
-  });
 });
