@@ -1,5 +1,14 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, it } from "vitest";
-import { decodeText, readTextFile } from "./text-file.ts";
+import { createTempDir } from "../testing/temp-dir.ts";
+import { readTextFile } from "./text-file.ts";
+
+function read(bytes: Uint8Array): string {
+  const file = join(createTempDir(), "f");
+  writeFileSync(file, bytes);
+  return readTextFile(file);
+}
 
 const TEXT = 'NAME="é😀"\n';
 
@@ -10,13 +19,18 @@ describe("a text file", () => {
     ["UTF-16, little-endian", Buffer.from(`\uFEFF${TEXT}`, "utf16le")],
     ["UTF-16, big-endian", Buffer.from(`\uFEFF${TEXT}`, "utf16le").swap16()],
   ] as const)("is read without its byte-order mark: %s", ([, bytes], { expect }) => {
-    expect(decodeText(bytes, "f")).toBe(TEXT);
+    expect(read(bytes)).toBe(TEXT);
   });
 
   it("is rejected with a clear message if it is missing or not text", ({ expect }) => {
-    const latin1 = Buffer.from("a\nb\né", "latin1");
-    expect(() => decodeText(latin1, "f")).toThrow("f is not valid UTF-8 (line 3).");
-    expect(() => decodeText(Buffer.from("ab", "utf16le"), "f")).toThrow("f contains NUL bytes");
+    const others = [
+      Buffer.from("a\néb", "latin1"),
+      Buffer.from("é").subarray(0, 1),
+      Buffer.from("ab", "utf16le"),
+      Buffer.from("\uFEFF\uD800a", "utf16le"),
+      Buffer.from("fffe00007b000000", "hex"),
+    ];
+    for (const bytes of others) expect(() => read(bytes)).toThrow("f is not UTF-8 text. Save it");
     expect(() => readTextFile("/no/such")).toThrow(
       "The file /no/such does not exist. Check the path.",
     );

@@ -1,37 +1,38 @@
-/**
- * @module
- * Reads text files in UTF-8 or UTF-16, and strips the byte-order mark.
- */
-import { isUtf8 } from "node:buffer";
+/** @module Decodes text files strictly: as UTF-8, or as UTF-16 if a byte-order mark says so. The mark is stripped. */
 import { readFileSync } from "node:fs";
 
 /** Throws an error with a user-facing message if the file does not exist or is not text. */
 export function readTextFile(path: string): string {
-  return decodeText(readBytes(path), path);
+  const decode = createDecoder(path);
+  return decode(readBytes(path)) + decode();
 }
 
-/** Decodes bytes as text. `name` identifies their source in error messages. */
-export function decodeText(bytes: Uint8Array, name: string): string {
-  const encoding = detectBomEncoding(bytes);
-  if (encoding === "utf-8" && !isUtf8(bytes)) {
-    throw new Error(
-      `${name} is not valid UTF-8 (line ${findInvalidLine(bytes)}). Save it as UTF-8.`,
-    );
-  }
-  const text = new TextDecoder(encoding).decode(bytes);
-  if (!text.includes("\0")) return text;
-  throw new Error(`${name} contains NUL bytes, so it may be UTF-16. Save it as UTF-8.`);
+/**
+ * Returns a function that decodes a file's next chunk. Call it without one at the end of the file. It throws an error
+ * with a user-facing message if the file is not text.
+ */
+export function createDecoder(path: string): (chunk?: Uint8Array) => string {
+  let decoder: InstanceType<typeof TextDecoder> | undefined;
+  const notText = () =>
+    new Error(`${path} is not UTF-8 text. Save it as UTF-8, which in Excel is "CSV UTF-8".`);
+  return (chunk) => {
+    decoder ??= new TextDecoder(getEncoding(chunk), { fatal: true });
+    let text: string;
+    try {
+      text = decoder.decode(chunk, { stream: chunk !== undefined });
+    } catch {
+      throw notText();
+    }
+    // UTF-16 without a mark can be valid UTF-8.
+    if (text.includes("\0")) throw notText();
+    return text;
+  };
 }
 
-/** Detects the encoding from the byte-order mark. PowerShell writes UTF-16 with such a mark. */
-export function detectBomEncoding([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
+/** PowerShell writes UTF-16 with a byte-order mark. */
+function getEncoding([first, second]: Iterable<number> = []): "utf-8" | "utf-16le" | "utf-16be" {
   if (first === 0xff && second === 0xfe) return "utf-16le";
   return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
-}
-
-function findInvalidLine(bytes: Uint8Array): number {
-  const lines = Buffer.from(bytes).toString("latin1").split("\n");
-  return lines.findIndex((line) => !isUtf8(Buffer.from(line, "latin1"))) + 1;
 }
 
 function readBytes(path: string): Uint8Array {

@@ -27,7 +27,7 @@ export interface BackupOptions extends TransferOptions {
   readonly target?: string;
   /** Creates a client for a tenant, by default the API key's tenant. */
   readonly clientOf: (tenant?: string) => TargetClient;
-  /** The tenant of the API key. An older service does not report it. */
+  /** The tenant of the API key. It is looked up only for `--all` and `--tenant`. */
   readonly keyTenant?: string | undefined;
   /** The manifest of the target, if it is a Worker's tooling mount rather than the full service. */
   readonly mount?: Manifest | null;
@@ -56,16 +56,16 @@ export const IndexedFile = z.object({
   store: z.string(),
   records: z.int(),
   sha256: z.string(),
-  /** For a store: whether the file is from one snapshot. Earlier versions took none, and omit this. */
+  /** For a store: whether the file is from one snapshot. A file that lacks this was read without one. */
   snapshot: z.boolean().optional(),
 });
 
 export const BackupIndex = z.object({
   format: z.literal(1),
   createdAt: z.string(),
-  /** Where the data came from. Earlier versions omit this. */
+  /** Where the data came from. */
   exportedFrom: z.string().optional(),
-  /** Whether the backup records `resetAt` for boards that had been reset. Earlier versions did not. */
+  /** Whether the backup records `resetAt` for boards that had been reset. */
   recordsResets: z.boolean().default(false),
   files: z.array(IndexedFile),
 });
@@ -106,7 +106,7 @@ export function createFileTransfer(
   source: Source &
     Pick<
       AdapterOptions,
-      "backupAtMs" | "legacyBackupAtMs" | "onKept" | "needsSnapshot" | "inBoardSlot"
+      "backupAtMs" | "recordsResets" | "onKept" | "needsSnapshot" | "inBoardSlot"
     >,
 ): FileTransfer {
   const { tenant } = source;

@@ -38,7 +38,7 @@ export async function hasExportedLines(file: string, sha256: string): Promise<bo
   }
   const hash = createHash("sha256");
   try {
-    for await (const line of readLines(file)) hash.update(`${line}\n`);
+    for await (const line of readLines(file, Infinity)) hash.update(`${line}\n`);
   } catch {
     // The file is no longer text.
     return false;

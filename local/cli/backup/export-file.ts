@@ -67,7 +67,8 @@ export async function exportFile<Entry>(
   const savedProgress = readProgress(file, copy);
   const progress = (await isResumable(partial, savedProgress)) ? savedProgress : null;
   if (progress !== null) truncateSync(partial, progress.bytes);
-  const matchesService = () => matchesExportedLines(readLines(partial), createAdapter(), signal);
+  const matchesService = () =>
+    matchesExportedLines(readLines(partial, Infinity), createAdapter(), signal);
   const shouldResume =
     progress !== null && (await canResume(options, progress.records + 1, matchesService));
   if (signal.aborted) return { records: progress?.records ?? 0, isComplete: false };
@@ -148,7 +149,7 @@ async function isResumable(partial: string, progress: Progress | null): Promise<
   const sizeBytes = statSync(partial, { throwIfNoEntry: false })?.size ?? -1;
   if (progress === null || progress.hash !== undefined || sizeBytes < progress.bytes) return false;
   const { sha256, bytes } = progress;
-  return sha256 === undefined || sha256 === (await hashFile(partial, bytes)).digest("hex");
+  return sha256 === (await hashFile(partial, bytes)).digest("hex");
 }
 
 async function openPartialFile<Entry>(
@@ -162,6 +163,6 @@ async function openPartialFile<Entry>(
     return { ...emptyPosition, start: emptyPosition, next: "" };
   }
   const { records, bytes, next, start = { records, bytes } } = progress;
-  if (adapter.resume) for await (const line of readLines(partial)) adapter.resume(line);
+  if (adapter.resume) for await (const line of readLines(partial, Infinity)) adapter.resume(line);
   return { records, bytes, start, next };
 }

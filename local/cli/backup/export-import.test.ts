@@ -82,22 +82,44 @@ describe("an import with repeated rows", () => {
     return output;
   }
 
-  it("says how many repeated a member, and keeps the last", async ({ expect }) => {
+  it("rejects a member who is listed twice, unless the file is an export", async ({ expect }) => {
     const board = client.leaderboard("laps", { order: "desc", mode: "best", tie: "latest" });
     await board.submit("bob", 1);
+    const target = { pattern: "leaderboard", store: "", prefix: "" } as const;
     const csv = { board: "laps", commandWith: JSON.stringify };
-    const transfer = createTransfer(client, {
-      pattern: "leaderboard",
-      store: "",
-      prefix: "",
-      csv,
-    });
-    const rows = ["member,score", "ann,90", "bob,50", "ann,10", "ann,20"];
-    expect(await logOf(transfer, "laps.csv", rows)).toEqual([
-      "2 rows repeated a member, starting at line 4. The last row of each member counts, whatever the board's mode.",
+    const rows = ["member,score", "ann,90", "bob,50", "ann,10"];
+    await expect(
+      logOf(createTransfer(client, { ...target, csv }), "laps.csv", rows),
+    ).rejects.toThrow(/line 4: .* The member ann is also in line 2\..* Nothing was imported/);
+    const transfer = createTransfer(client, target);
+    const lines = [90, 10].map((score) => JSON.stringify({ board: "laps", member: "ann", score }));
+    await expect(logOf(transfer, "laps.jsonl", lines)).rejects.toThrow("is also in line 1.");
+    expect(await board.rank("ann")).toBeNull();
+    const definition = '{"board":"laps","order":"desc","mode":"best","tie":"latest"}';
+    expect(await logOf(transfer, "laps.jsonl", [definition, ...lines])).toEqual([
+      "1 row repeated a member, starting at line 3. The last row of each member counts, whatever the board's mode.",
     ]);
-    expect(await board.rank("ann")).toMatchObject({ score: 20 });
-    expect(await logOf(transfer, "laps.csv", rows.slice(0, 3))).toEqual([]);
+    expect(await board.rank("ann")).toMatchObject({ score: 10 });
+  });
+
+  it("leaves out a key whose last line has expired, however far apart its lines are", async ({
+    expect,
+  }) => {
+    const expired = { value: "ended", expiresAt: "2020-01-01T00:00:00Z" };
+    const records = [
+      { key: "revoked", value: "valid" },
+      { key: "renewed", ...expired },
+      ...Array.from({ length: 300 }, (_, at) => ({ key: `${at}`, value: "" })),
+      { key: "revoked", ...expired },
+      { key: "renewed", value: "valid" },
+    ];
+    await logOf(
+      storeAt("tokens"),
+      "tokens.jsonl",
+      records.map((one) => JSON.stringify(one)),
+    );
+    const store = client.store("tokens");
+    expect([await store.get("revoked"), await store.get("renewed")]).toEqual([null, "valid"]);
   });
 
   it("says how many repeated a key", async ({ expect }) => {

@@ -1,12 +1,17 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { gzipSync } from "node:zlib";
 import { describe, it } from "vitest";
+import { LIMITS } from "../../../shared/limits.ts";
 import { useTempDir } from "../../testing/temp-dir.ts";
 import { checkFile } from "./import-file.ts";
 import type { PatternAdapter } from "./pattern-adapter.ts";
-import { type CsvFlags, csvLines } from "./patterns/board-csv.ts";
-import { parseRecord } from "./patterns/key-record.ts";
+import { type CsvFlags, createCsvReader } from "./patterns/board-csv.ts";
+import { createItemsAdapter } from "./patterns/items.ts";
+import { parseRecord, serializeRecord } from "./patterns/key-record.ts";
+import { LINE_CHARACTERS_MAX, readLines } from "./read-lines.ts";
+import { connect } from "./target-client.ts";
 
 const folder = useTempDir();
 
@@ -25,20 +30,56 @@ it("a file that is not JSON Lines is rejected with the name of its format", asyn
     [JSON.stringify([record], null, 2), "is a JSON array"],
     [JSON.stringify([record]), "is a JSON array"],
     [`\n${JSON.stringify(record, null, 2)}`, "is pretty-printed JSON"],
-    [
-      Buffer.from(`${line.repeat(2)}{"key":"Zoë"}\n`, "latin1"),
-      'line 3: this is not UTF-8. It is in a legacy encoding, such as Windows-1252 ("Zoë").',
-    ],
-    [Buffer.from(line, "utf16le"), "UTF-16 without a byte-order mark"],
-    [Buffer.from("fffe00007b000000", "hex"), "is UTF-32"],
-    [Buffer.from("山田\u00e9,5\n", "utf16le"), "may be UTF-16 without a byte-order mark"],
-    [gzipSync(line), "compressed with gzip"],
-    ["PK\x03\x04", "a workbook or an archive"],
+    [Buffer.from(`${line}{"key":"Zoë"}\n`, "latin1"), "is not UTF-8 text"],
+    [Buffer.from(`${line}é`).subarray(0, -1), "is not UTF-8 text"],
+    [Buffer.from(line, "utf16le"), "is not UTF-8 text"],
+    [gzipSync(line), "is not UTF-8 text"],
   ];
   const adapter = { parse: parseRecord } as unknown as PatternAdapter<unknown>;
   for (const [content, named] of files) {
     await expect(checkFile(saved(content), adapter, null)).rejects.toThrow(named);
   }
+});
+
+describe("the lines of a file", () => {
+  const linesOf = (content: string | Uint8Array) =>
+    Readable.from(readLines(saved(content))).toArray();
+
+  it("end at LF, CRLF and CR, but not at U+2028", async ({ expect }) => {
+    expect(await linesOf("a\u2028b\r\nc\rd\n\ne")).toEqual(["a\u2028b", "c", "d", "", "e"]);
+  });
+
+  it("are the same wherever a chunk ends", async ({ expect }) => {
+    // The length of a line is odd, so each of its bytes is the last of some chunk of 64 KiB.
+    const lines = await linesOf("😀a\r\n".repeat(70_000));
+    expect([lines.length, new Set(lines)]).toEqual([70_000, new Set(["😀a"])]);
+  });
+
+  it("have a maximum length, which the largest record fits", async ({ expect }) => {
+    const value = new Uint8Array(LIMITS.valueBytes);
+    const key = "\0".repeat(LIMITS.keyBytes);
+    const largest = serializeRecord({ key, value, contentType: "a/b", expiresAtMs: null });
+    expect(await linesOf(largest)).toHaveLength(1);
+    await expect(linesOf(`a\n\n${"x".repeat(LINE_CHARACTERS_MAX + 1)}\n`)).rejects.toThrow(
+      "line 3: the line has more than 4,000,000 characters",
+    );
+  });
+
+  it("may be longer in a backup of items, which SQL can make", async ({ expect }) => {
+    const file = saved(JSON.stringify({ id: "big", value: "x".repeat(LINE_CHARACTERS_MAX) }));
+    const signal = new AbortController().signal;
+    const client = connect({
+      url: "http://127.0.0.1",
+      key: "k",
+      hasResponded: true,
+      log() {},
+      signal,
+    })();
+    const check = (isBackup: boolean) =>
+      checkFile(file, createItemsAdapter(client, { prefix: "", isBackup }), null);
+    await expect(check(true)).resolves.toBeNull();
+    await expect(check(false)).rejects.toThrow("line 1: the line has more than");
+  });
 });
 
 describe("a board as CSV", () => {
@@ -51,7 +92,7 @@ describe("a board as CSV", () => {
     const options = { ...flags, board: "arena", commandWith: JSON.stringify };
     const rows: string[] = [];
     let number = 0;
-    for await (const line of csvLines(saved(content), options, log)) {
+    for await (const line of createCsvReader(options, log)(saved(content))) {
       number += 1;
       if (line !== "") rows.push(`${number} ${JSON.parse(line).member} ${JSON.parse(line).score}`);
     }
@@ -71,6 +112,10 @@ describe("a board as CSV", () => {
         "4 สมชาย 90",
         "5 ann -90",
       ],
+      '"Top 10\nmember|score\n 7" Club |\u00a05\u00a0\n "b|c" | 6': ['3 7" Club 5', "4 b|c 6"],
+      "member,score,games\nann,5,120,\nben,6,7,": ["2 ann 5", "3 ben 6"],
+      "member,score,note\nann,5,late,\nben,6": ["2 ann 5", "3 ben 6"],
+      "member;score;games\nann;5;120;\nben;6;7": ["2 ann 5", "3 ben 6"],
       "ann,5\rben,6\r": ["1 ann 5", "2 ben 6"],
     };
     for (const [content, rows] of Object.entries(files))
@@ -102,28 +147,10 @@ describe("a board as CSV", () => {
     for (const scores of others) expect(await warningsFor(scores)).toEqual([]);
   });
 
-  it.for([
-    ["Shift-JIS", "8e529363", "山田"],
-    ["EUC-JP", "a4b5a4afa4e9", "さくら"],
-    ["GBK", "d5c5ceb0", "张伟"],
-    ["EUC-KR", "b1e8c3b6bcf6", "김철수"],
-    ["Big5", "b3afa46aa4e5", "陳大文"],
-    ["Windows-1250", "a3756b61737a", "Łukasz"],
-    ["Windows-1251", "c8e2e0ed", "Иван"],
-    ["Windows-1252", "4dfc6c6c6572", "Müller"],
-    ["Windows-1253", "cddfeaeff2", "Νίκος"],
-    ["Windows-1254", "49fefd6b", "Işık"],
-    ["Windows-1255", "e3e5e3", "דוד"],
-    ["Windows-1256", "e3cde3cf", "محمد"],
-  ] as const)(
-    "in %s is rejected with the name of that encoding",
-    async ([name, hex, member], { expect }) => {
-      const file = Buffer.concat([Buffer.from("member,score\n"), Buffer.from(`${hex}2c35`, "hex")]);
-      const message = await rowsOf(file).catch(String);
-      expect(message).toContain(`${name} ("${member}")`);
-      if (!name.startsWith("Windows")) expect(message).not.toContain("Windows-1252");
-    },
-  );
+  it("is rejected if a byte is not UTF-8", async ({ expect }) => {
+    const rows = `member,score\n${"ann,1\n".repeat(20_000)}Zoë,5`;
+    await expect(rowsOf(Buffer.from(rows, "latin1"))).rejects.toThrow("is not UTF-8 text");
+  });
 
   it.for([
     ["Rank,Player,Rating,Born\n1,ann,2830,1990", ["2 ann 2830"]],
@@ -156,6 +183,10 @@ describe("a board as CSV", () => {
     const files = {
       "member;score\nann;1.000": "line 2: score must be a whole number without separators",
       "member,score\nann,1,200": "line 2: the row has more than 2 cells",
+      "member,score,note\nben,9,\nann,1,200,": "line 3: the row has more than 3 cells",
+      "member,score,note\nann,12,5,\nben,9,": "line 2: the row has more than 3 cells",
+      "member,score,note\nann,1,200,\nben,-12,000,": "line 2: the row has more than 3 cells",
+      'Top\nmember,score,note\n\nann,1,"a\nben,2,"b"': "line 4: a quoted cell has no closing quote",
       "member,score\nann,1\nben,2\nTotal,3": "line 4: Total is the sum",
       "member,score\nann,４，２００": "without separators or units, not ４，２００",
       "member,score\nann,四千": "written in digits, not 四千",

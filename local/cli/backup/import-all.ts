@@ -60,8 +60,7 @@ export async function restoreFiles(
   { createdAt, recordsResets, files }: BackupIndex,
   unchanged: ReadonlySet<Source> = new Set(),
 ): Promise<TransferResult> {
-  const backupAtMs = Date.parse(createdAt);
-  const times = { backupAtMs, legacyBackupAtMs: recordsResets ? undefined : backupAtMs };
+  const times = { backupAtMs: Date.parse(createdAt), recordsResets };
   const counts: Counts = { written: 0, kept: 0, merged: 0, expired: 0 };
   const report: Report = { counts, failures: [], invalid: [] };
   const { failures } = report;
@@ -166,7 +165,7 @@ function describeNextStep({ isReplacing, store }: BackupOptions, failures: reado
 /** Restores a file, and adds its records to the report. Stops early if the signal aborts. */
 async function restoreFile(
   backup: BackupOptions,
-  source: Source & Pick<AdapterOptions, "backupAtMs" | "legacyBackupAtMs">,
+  source: Source & Pick<AdapterOptions, "backupAtMs" | "recordsResets">,
   { counts, invalid }: Report,
 ): Promise<void> {
   const { isReplacing, signal } = backup;

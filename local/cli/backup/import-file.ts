@@ -27,7 +27,7 @@ export interface ImportResult {
 
 type LineReader<Entry> = Pick<
   PatternAdapter<Entry>,
-  "convertLines" | "parse" | "nameIfSkippable" | "check" | "sections"
+  "readLines" | "parse" | "nameIfSkippable" | "check" | "sections"
 >;
 
 /** @throws ServiceFailed, or an Error with a user-facing message */
@@ -133,9 +133,7 @@ async function* readPrefetched<Entry>(
 
 const explainRejection = (file: string, error: unknown, state: string): unknown =>
   error instanceof EntryRejectedError
-    ? new Error(
-        `${file}, line ${error.line}: the service rejected this record. ${error.message} ${state}`,
-      )
+    ? new Error(`${file}, line ${error.line}: this record was rejected. ${error.message} ${state}`)
     : error;
 
 async function* readEntries<Entry>(
@@ -145,7 +143,7 @@ async function* readEntries<Entry>(
 ): AsyncGenerator<HashedLine<Entry>> {
   let number = 0;
   let hash = 0;
-  for await (const line of (adapter.convertLines ?? readLines)(file)) {
+  for await (const line of (adapter.readLines ?? readLines)(file)) {
     number += 1;
     if (line.trim() === "") continue;
     const parsed = parseJson(line, { isSingleLine: true });

@@ -49,15 +49,15 @@ const { options, operands } = readCommandLine({
   operands: FILE_OPERAND,
   more: `A key-value line: {"key":"greeting","value":"Hello"}
 Optional: "contentType", "valueBase64" instead of "value", and "expiresAt":"2027-01-31T12:00:00Z".
-To see the format of another pattern, export it. Of two lines for one key or member, the last unexpired one wins.
+To see the format of another pattern, export it. Of two lines for one key, the last one counts, even if
+it has expired. A member may appear only once in a ranking, unless the file is an export.
 
 A CSV file is separated by commas, semicolons or tabs, and columns other than the two are ignored.
 Scores can use the digits of any script, but no thousands separators. They are never rounded, so
 decimals need --scale. A last row that equals the sum of two or more rows above it is imported with
 a warning, or rejected if it is labelled Total or Sum.
 
-Files must be UTF-8, or UTF-16 with a byte-order mark. For a legacy encoding such as Shift-JIS, the
-error shows how the text reads in each likely one.
+Files must be UTF-8, or UTF-16 with a byte-order mark. A line can have up to 4,000,000 characters.
 
 All lines are validated first, also against existing boards, policies and groups. If a store fills
 up or is changed during the import, the error says how much was written. Topics keep their

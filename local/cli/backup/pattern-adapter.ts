@@ -21,15 +21,15 @@ export interface PatternAdapter<Entry> {
    * makes the whole file invalid.
    */
   nameIfSkippable?(json: unknown): string | null;
-  /** Converts a file in another format, such as CSV, into lines of JSON. */
-  convertLines?(file: string): AsyncIterable<string>;
+  /** Replaces `readLines`, for example to convert CSV into lines of JSON. */
+  readLines?(file: string): AsyncIterable<string>;
   /**
    * Returns the name and content by which a resumed transfer compares the file with the service, or null for an expired
    * entry. Entries with the same name are the same record. By default, the whole entry is the name.
    */
   identify?(entry: Entry): readonly [name: string, content: string] | null;
   /**
-   * Validates a line against the service's state, without writing. Called for every line before the first write.
+   * Validates a line against the service's state and the earlier lines, without writing. Called for every line before the first write.
    *
    * @throws EntryRejectedError, ServiceFailed
    */
@@ -59,8 +59,8 @@ export interface AdapterOptions {
   readonly isBackup?: boolean;
   /** The backup's creation time. */
   readonly backupAtMs?: number;
-  /** The same time, but only for backups from older versions, which did not record when boards were reset. */
-  readonly legacyBackupAtMs?: number | undefined;
+  /** False for a backup whose boards lack `resetAt` even if they had been reset. */
+  readonly recordsResets?: boolean;
   /** Makes the export of a store throw `SnapshotLostError` instead of starting over. */
   readonly needsSnapshot?: boolean;
   /** Limits the board requests of tenants that are exported at the same time. */
@@ -108,7 +108,7 @@ export class ServiceFailed extends Error {
   }
 }
 
-/** The service rejected one entry. The message gives the reason. */
+/** One entry cannot be imported. The message gives the reason. */
 export class EntryRejectedError extends Error {
   override readonly name = "EntryRejectedError";
   readonly line: number;
@@ -129,9 +129,7 @@ export interface ServiceResult {
 /** Statuses that blame the entry rather than the service, such as an invalid name, an oversized value or a conflict. */
 const ENTRY_ERROR_STATUSES: readonly number[] = [400, 404, 409, 413, 422];
 
-/** Whether the service is an older version that lacks the endpoint. */
-export const isEndpointMissing = (error: { readonly code: string } | undefined): boolean =>
-  error?.code === "no_such_endpoint";
+const isEndpointMissing = (error: ServiceResult["error"]) => error?.code === "no_such_endpoint";
 
 /**
  * Returns the reason why the service rejected an entry, or `null` if there was no error.
@@ -159,7 +157,7 @@ export function getStored<Data>(
 }
 
 /**
- * Checks whether an operation would accept this body. The check is skipped for older services, which lack the endpoint.
+ * Checks whether an operation would accept this body. The check is skipped for a Worker that serves only the pattern's own routes.
  *
  * @throws EntryRejectedError, ServiceFailed
  */

@@ -19,7 +19,7 @@ const progress = z.object({
   ...position,
   /** Export only: where the current section of related lines starts. */
   start: z.object(position).optional(),
-  /** Export only: the checksum of these records. Earlier versions omit it. */
+  /** Export only: the checksum of these records. */
   sha256: z.string().optional(),
   /** For an export, the `cursor` of the next page. For an import, the number of finished lines. */
   next: z.string(),

@@ -1,4 +1,4 @@
-/** @module Reports the lines of an import that overwrite earlier ones, as in a CSV file with one row per result. */
+/** @module Reports the lines of an import that overwrite earlier ones. */
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import type { Line, PatternAdapter } from "./pattern-adapter.ts";
 

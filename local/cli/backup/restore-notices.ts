@@ -35,19 +35,11 @@ export function describeExclusions({ patterns, tenants }: Selection): string {
   return ["Not included in a backup:", ...lines].join("\n");
 }
 
-/**
- * A notice if records went into tenants that the API key does not see by default.
- *
- * @param keyTenant undefined if the service does not report it
- */
+/** A notice if records went into tenants that the API key does not see by default. */
 export function otherTenantsNotice(tenants: readonly string[], keyTenant?: string): string[] {
   const otherTenants = [...new Set(tenants)].filter((tenant) => tenant !== keyTenant);
-  if (otherTenants.length === 0) return [];
-  const cause =
-    keyTenant === undefined
-      ? "An API key sees only its own tenant, and gets 404 for the records of any other."
-      : `This API key belongs to the tenant ${keyTenant}, so it gets 404 for the records of ${otherTenants.join(", ")}.`;
+  if (keyTenant === undefined || otherTenants.length === 0) return [];
   return [
-    `${cause} To read them, use a key of their tenant or send the header "Kv-Tenant: ${otherTenants[0]}". To copy them into the key's tenant, import their files without --all and --tenant.`,
+    `This API key belongs to the tenant ${keyTenant}, so it gets 404 for the records of ${otherTenants.join(", ")}. To read them, use a key of their tenant or send the header "Kv-Tenant: ${otherTenants[0]}". To copy them into the key's tenant, import their files without --all and --tenant.`,
   ];
 }

@@ -22,7 +22,7 @@ import { type BackupOptions, notServedMessage, type TransferResult } from "./bac
 import { escapeControls } from "./escape-controls.ts";
 import type { TransferOptions } from "./export-file.ts";
 import { findMissingSettings, noDatabaseMessage } from "./missing-databases.ts";
-import { isEndpointMissing, ServiceFailed } from "./pattern-adapter.ts";
+import { ServiceFailed } from "./pattern-adapter.ts";
 import type { Changes, CsvFlags } from "./patterns/board-csv.ts";
 import {
   createTransfer,
@@ -290,17 +290,9 @@ function findOptionConflict(
   return rules.find(([isBroken]) => isBroken)?.[1];
 }
 
-/**
- * Checks that the service supports operator calls, and returns the API key's tenant. Older versions ignore `Kv-Tenant`,
- * and would mix up the tenants.
- */
-async function verifyOperatorAccess(client: TargetClient): Promise<string | undefined> {
+/** Checks that the API key may make operator calls, and returns its tenant. */
+async function verifyOperatorAccess(client: TargetClient): Promise<string> {
   const { data, error } = await client.request("GET /tenants");
-  if (isEndpointMissing(error)) {
-    throw new Error(
-      "--all and --tenant need GET /tenants, which this service does not have. Deploy the current version of the full service, or use --pattern without them.",
-    );
-  }
   if (data === undefined) throw new ServiceFailed(error);
   return data.callerTenant;
 }

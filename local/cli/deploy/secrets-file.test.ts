@@ -59,7 +59,7 @@ describe("a secrets file", () => {
       '{"API_KEYS": "[]",}',
       "is not valid JSON at line 1, column 19: expected double-quoted property name",
     ],
-    [Buffer.from("TOKEN=a\nNAME=Zo\xeb", "latin1"), "is not valid UTF-8 (line 2)"],
+    [Buffer.from("TOKEN=a\nNAME=Zo\xeb", "latin1"), "is not UTF-8 text"],
     ['{"TOKEN":12345678901234567891}', "the number in TOKEN would lose digits"],
     [Buffer.from("TOKEN=a", "utf16le"), "Save it as UTF-8"],
   ] as const)("is rejected if it looks like %j", async ([content, expected], { expect }) => {

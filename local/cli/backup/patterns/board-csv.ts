@@ -22,17 +22,28 @@ export interface CsvOptions extends CsvFlags {
 }
 
 /**
- * Yields each row as a line of JSON, and an empty string for every other line, so that line numbers are preserved.
- * Errors have user-facing messages.
+ * Returns a function that reads one file, as often as the import needs it. It yields each row as a line of JSON, and an
+ * empty string for every other line, so that line numbers are preserved. Errors have user-facing messages.
  */
-export async function* csvLines(
-  file: string,
+export function createCsvReader(
   options: CsvOptions,
   log?: AdapterOptions["log"],
+): (file: string) => AsyncGenerator<string> {
+  let inspection: Promise<Inspection> | undefined;
+  return (file) => {
+    inspection ??= inspectFile(file, options);
+    return convertRows(file, inspection, { ...options, log });
+  };
+}
+
+async function* convertRows(
+  file: string,
+  inspection: Promise<Inspection>,
+  { log, ...options }: CsvOptions & { readonly log: AdapterOptions["log"] },
 ): AsyncGenerator<string> {
   const { board } = options;
   const scale = Number(options.scale ?? 1);
-  const { table, scores } = await inspectFile(file, options);
+  const { table, scores, paddedWidth } = await inspection;
   const ignoredColumns = table.names.filter(
     (name) => ![table.member, table.score, ""].includes(name),
   );
@@ -45,7 +56,7 @@ export async function* csvLines(
     const location = `${file}, line ${line}`;
     const rowError = (what: string, advice = "") =>
       new Error(`${location}: ${escapeControls(what)}. Nothing was imported.${advice}`);
-    const row = parseRow(cells, table);
+    const row = parseRow(cells, table, paddedWidth);
     if (typeof row === "string") throw rowError(row);
     const { member } = row;
     const score = scores.read(row.score, scale);
@@ -67,16 +78,35 @@ export async function* csvLines(
   if (warning !== null) log?.(warning);
 }
 
+const WITH_THOUSANDS = /^\P{Nd}?\p{Nd}{1,3},\p{Nd}{3}(?:\.\p{Nd}+)?$/u;
+
+interface Inspection {
+  readonly table: Table;
+  readonly scores: ScoreColumn;
+  /**
+   * The number of cells that all rows have, which exceeds the header's if each ends with a separator. It is 0 if every score
+   * may have a thousands separator instead.
+   */
+  readonly paddedWidth: number;
+}
+
 /** Reads the whole file once, so that a suggested scale fits every row. */
-async function inspectFile(file: string, options: CsvOptions) {
+async function inspectFile(file: string, options: CsvOptions): Promise<Inspection> {
   const member = normalizeName(options["member-column"] ?? DEFAULT_COLUMNS.member);
   const score = normalizeName(options["score-column"] ?? DEFAULT_COLUMNS.score);
   if (member === score) throw new Error("--member-column and --score-column must differ.");
   const table = await findTable(file, { member, score });
   const scores = new ScoreColumn();
   const scoreIndex = table.names.indexOf(table.score);
-  for await (const { cells } of readRows(file, table)) scores.add(cells[scoreIndex] ?? "");
-  if (table.member === member && table.score === score) return { table, scores };
+  let widthMin = Infinity;
+  let mayAllBeCut = true;
+  for await (const { cells } of readRows(file, table)) {
+    scores.add(cells[scoreIndex] ?? "");
+    widthMin = Math.min(widthMin, cells.length);
+    mayAllBeCut &&= WITH_THOUSANDS.test(`${cells[scoreIndex]},${cells[scoreIndex + 1]}`);
+  }
+  const paddedWidth = mayAllBeCut ? 0 : widthMin;
+  if (table.member === member && table.score === score) return { table, scores, paddedWidth };
   const guess = { "member-column": table.member, "score-column": table.score };
   const found = table.line === 0 ? "no header" : table.names.filter(Boolean).join(", ");
   throw new Error(
@@ -102,9 +132,14 @@ function describeFix(
 const sumWarning = ({ member, score }: { member: string; score: number }, board: string) =>
   `the last row may be a sum: its score ${score} is the sum of rows above it. ${escapeControls(member)} is imported as a member. If it is a total, remove it: DELETE /leaderboard/boards/${board}/members/${encodeURIComponent(member)}`;
 
-function parseRow(cells: readonly string[], table: Table) {
+function parseRow(cells: readonly string[], table: Table, paddedWidth: number) {
   const { names } = table;
-  if (cells.slice(names.length).some((cell) => cell !== "")) {
+  // The rest of a score with a comma moves the later cells to the right, and the last of them may be empty.
+  const mayBeCut =
+    table.separator === "," &&
+    cells.length > Math.max(names.length, paddedWidth) &&
+    /^\p{Nd}/u.test(cells[names.indexOf(table.score) + 1] ?? "");
+  if (mayBeCut || cells.slice(names.length).some((cell) => cell !== "")) {
     return `the row has more than ${names.length} cells. Put double quotes around a member that contains the separator, and write scores without separators`;
   }
   const [member = "", score = ""] = [table.member, table.score].map(

@@ -68,7 +68,6 @@ it.for([
   { status: 503, code: "redis_unavailable", expected: "ServiceFailed" },
   { status: 409, code: "board_full", expected: "EntryRejectedError" },
   { status: 422, code: "idempotency_mismatch", expected: "imported" },
-  { status: 400, code: "bad_body", expected: "imported" },
 ])(
   "ends with $expected if using up the first batch's key fails with $code",
   async ({ status, code, expected }) => {

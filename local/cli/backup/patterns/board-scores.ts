@@ -112,8 +112,8 @@ export function createScoreWriter(client: TargetClient, adapterOptions: AdapterO
 /** Uses up the first batch's idempotency key, so that a later restore cannot add a backup on top of the imported scores. */
 async function useUpKey(client: TargetClient, first: Line<Score>, requestId: string) {
   const { error } = await sendBatch(client, [first, first], { mode: "keep", requestId });
-  // The key is already used up, the ranking has expired, or an older service cannot add scores.
-  if (["idempotency_mismatch", "no_such_period", "bad_body"].includes(`${error?.code}`)) return;
+  // The key is already used up, or the ranking has expired.
+  if (["idempotency_mismatch", "no_such_period"].includes(`${error?.code}`)) return;
   const reason = getRejection(error);
   if (reason !== null) throw new EntryRejectedError(first, reason);
 }
@@ -123,7 +123,7 @@ async function startRankingImport(
   board: string,
   adapterOptions: AdapterOptions & { readonly original: BoardHistory },
 ): Promise<RankingImport> {
-  const { isBackup, original, legacyBackupAtMs, log } = adapterOptions;
+  const { isBackup, original, backupAtMs = 0, recordsResets = true, log } = adapterOptions;
   const stored = getStored(
     await client.request("GET /leaderboard/boards/{board}", { path: { board } }),
     adapterOptions,
@@ -134,8 +134,9 @@ async function startRankingImport(
   const resetAt = getResetTime(stored);
   const emptiedAt = resetAt ?? stored.createdAt;
   const { createdAt = stored.createdAt } = original;
-  const wasEmptied =
-    stored.createdAt !== createdAt || (resetAt ?? 0) > (original.resetAt ?? legacyBackupAtMs ?? 0);
+  // If the backup does not record resets, any reset before its creation counts as part of it.
+  const knownResetAt = original.resetAt ?? (recordsResets ? 0 : backupAtMs);
+  const wasEmptied = stored.createdAt !== createdAt || (resetAt ?? 0) > knownResetAt;
   if (stored.mode === "set" || !wasEmptied) {
     log?.(`Members that are already on a board keep their current scores. ${REPLACE_HINT}`);
     return { ...ranking, mode: "keep" };

@@ -122,6 +122,7 @@ export function createBoardsAdapter(
 
 /** A board's definition as it will be by the time its entries are written. */
 interface ExpectedBoard extends Definition {
+  /** Set if the file defines the board. */
   readonly original?: BoardHistory;
 }
 
@@ -143,6 +144,20 @@ function createValidator(client: TargetClient, adapterOptions: AdapterOptions) {
     if (boards.has(board)) return;
     const response = await client.request("GET /leaderboard/boards/{board}", { path: { board } });
     boards.set(board, getStored(response, adapterOptions));
+  };
+  /** For each ranking of a board that the file does not define, the line of each member. */
+  const rankings = new Map<string, Map<string, number>>();
+  const assertIsFirstScore = (line: Line<EntryLine>) => {
+    const ranking = getRankingId(line.entry);
+    const lineOf = rankings.get(ranking) ?? new Map<string, number>();
+    const { member } = line.entry;
+    if (lineOf.has(member)) {
+      throw new EntryRejectedError(
+        line,
+        `The member ${member} is also in line ${lineOf.get(member)}. An import sets scores, whatever the board's mode, so keep one row per member, with its best score or its sum.`,
+      );
+    }
+    rankings.set(ranking, lineOf.set(member, line.number));
   };
   const check = async (line: Line<LeaderboardLine>) => {
     const { board } = line.entry;
@@ -175,6 +190,8 @@ function createValidator(client: TargetClient, adapterOptions: AdapterOptions) {
       );
     }
     if (!isBackup) {
+      // An export starts each board with its definition, and repeats a member whose score changed meanwhile.
+      if (stored.original === undefined) assertIsFirstScore(line);
       if (window === undefined || stored.windows?.includes(window)) return;
       throw new EntryRejectedError(
         line,
@@ -209,7 +226,7 @@ const isEntryLine = (line: Line<LeaderboardLine>): line is Line<EntryLine> =>
   line.entry.member !== undefined;
 
 const getRankingId = ({ board, window, endsAt }: Record<string, unknown>): string =>
-  [board, window, Date.parse(`${endsAt}`)].join(" ");
+  window === undefined ? `${board}` : `${board} ${window} ${Date.parse(`${endsAt}`)}`;
 
 const isSameRanking = (one: LeaderboardLine, other: LeaderboardLine): boolean =>
   one.member !== undefined &&

@@ -1,14 +1,24 @@
 /** @module Finds the columns and rows of a CSV file (RFC 4180), separated by commas, semicolons, tabs or vertical bars. */
 
+import { pipeline } from "node:stream";
+import { CsvError, type Options, Parser } from "csv-parse";
+import { parse } from "csv-parse/sync";
 import { escapeControls } from "../escape-controls.ts";
-import { readLines } from "../read-lines.ts";
+import { LINE_CHARACTERS_MAX, readLineBatches, readLines } from "../read-lines.ts";
 import { parseDecimal } from "./csv-scores.ts";
 
 const SEPARATORS = [",", ";", "\t", "|"];
 /** How many lines are searched for the header, which may follow a title. */
 const HEADER_LINES_MAX = 10;
-/** Maximum number of lines in one row. A quoted cell can contain line breaks. */
-const ROW_LINES_MAX = 100;
+
+const DIALECT = {
+  record_delimiter: "\n",
+  relax_column_count: true,
+  // An unquoted cell may contain quotes. With `trim`, text after a closing quote is still an error.
+  relax_quotes: true,
+  trim: true,
+  max_record_size: LINE_CHARACTERS_MAX,
+} as const satisfies Options;
 
 export interface ColumnNames {
   readonly member: string;
@@ -39,7 +49,7 @@ export async function findTable(file: string, wanted: ColumnNames): Promise<Tabl
   for await (const text of readLines(file)) if (lines.push(text) === HEADER_LINES_MAX) break;
   const headers = lines.flatMap((text, at) =>
     SEPARATORS.map((separator) => {
-      const names = (splitCells(text, separator) ?? []).map(normalizeName);
+      const names = splitCells(text, separator).map(normalizeName);
       return { line: at + 1, separator, names };
     }),
   );
@@ -52,7 +62,7 @@ export async function findTable(file: string, wanted: ColumnNames): Promise<Tabl
     throw new Error(`${file} is JSON, and --board is only for CSV. Remove the option.`);
   // Without a header, a numeric member cannot be distinguished from a score, so the first cell must contain a letter.
   const separator = SEPARATORS.find((one) => {
-    const [member = "", score = "", ...more] = splitCells(first, one) ?? [];
+    const [member = "", score = "", ...more] = splitCells(first, one);
     return /\p{L}/u.test(member) && isNumber(score) && more.length === 0;
   });
   if (separator !== undefined) {
@@ -74,7 +84,7 @@ const uniqueNames = (names: readonly string[]) =>
   names.filter((name) => name !== "" && names.indexOf(name) === names.lastIndexOf(name));
 
 function guessColumns(table: Table, lines: readonly string[]): Table | null {
-  const rows = lines.map((text) => splitCells(text, table.separator) ?? []);
+  const rows = lines.map((text) => splitCells(text, table.separator));
   const hasNumbers = (name: string) => rows.some((row) => isNumber(row[table.names.indexOf(name)]));
   const names = uniqueNames(table.names);
   const numeric = names.filter((name) => hasNumbers(name) && !/rank$|^pos|^place|^#/.test(name));
@@ -90,39 +100,52 @@ function guessColumns(table: Table, lines: readonly string[]): Table | null {
   return member && score ? { ...table, member, score } : null;
 }
 
-/** Yields each row below the header that is not empty, with the number of its first line. */
-export async function* readRows(
-  file: string,
-  { line: header, separator }: Table,
-): AsyncGenerator<{ readonly line: number; readonly cells: readonly string[] }> {
-  let line = 1;
-  let row: string[] = [];
-  for await (const text of readLines(file)) {
-    row.push(text);
-    const cells = line <= header ? [] : splitCells(row.join("\n"), separator);
-    if (cells === null && row.length < ROW_LINES_MAX) continue;
-    if (cells === null) break;
-    if (cells.some((cell) => cell !== "")) yield { line, cells };
-    line += row.length;
-    row = [];
+/** Returns the cells of one line, or none if its quotes are invalid. */
+function splitCells(text: string, delimiter: string): string[] {
+  try {
+    return parse(text, { ...DIALECT, delimiter })[0] ?? [];
+  } catch {
+    return [];
   }
-  if (row.length === 0) return;
-  throw new Error(
-    `${file}, line ${line}: a quoted cell has no closing quote. Add one at the end of the cell. Nothing was imported.`,
-  );
 }
 
-/** Splits a row into trimmed cells. Returns null if a quoted cell is not closed. */
-function splitCells(row: string, separator: string): string[] | null {
-  const cell = new RegExp(
-    ` *(?:"((?:[^"]|"")*)" *|(?![ "])([^${separator}]*))([${separator}]|$)`,
-    "y",
-  );
-  const cells: string[] = [];
-  for (;;) {
-    const [, quoted, plain = "", end] = cell.exec(row) ?? [];
-    if (end === undefined) return null;
-    cells.push(quoted?.replaceAll('""', '"') ?? plain.trim());
-    if (end === "") return cells;
+export interface Row {
+  /** The number of the row's first line. A quoted cell can contain line breaks. */
+  readonly line: number;
+  readonly cells: readonly string[];
+}
+
+/** Yields each row below the header that is not empty. */
+export async function* readRows(file: string, table: Table): AsyncGenerator<Row> {
+  let line = Math.max(1, table.line);
+  // This runs as each row is parsed, so after an error, `line` is that of the invalid row.
+  const toRow = (cells: string[], { lines }: { readonly lines: number }) => {
+    const row = { line, cells };
+    line = Math.max(1, table.line) + lines;
+    return row.line > table.line && cells.some((cell) => cell !== "") ? row : null;
+  };
+  // The library's types allow `on_record` to return another type only if the columns are named.
+  const options = {
+    ...DIALECT,
+    delimiter: table.separator,
+    on_record: toRow,
+  } as unknown as Options;
+  try {
+    // An error of either stream ends the iteration, so the callback has nothing to do.
+    yield* pipeline(readWithoutTitle(file, table), new Parser(options), () => {});
+  } catch (error) {
+    if (!(error instanceof CsvError)) throw error;
+    throw new Error(
+      `${file}, line ${line}: a quoted cell has no closing quote at its end. Add one, and double the quotes within the cell. Nothing was imported.`,
+    );
+  }
+}
+
+/** Yields the file's text from the header on, because a title need not be valid CSV. */
+async function* readWithoutTitle(file: string, table: Table): AsyncGenerator<string> {
+  let titleLines = Math.max(0, table.line - 1);
+  for await (const lines of readLineBatches(file)) {
+    if (lines.length > titleLines) yield `${lines.slice(titleLines).join("\n")}\n`;
+    titleLines = Math.max(0, titleLines - lines.length);
   }
 }

@@ -13,6 +13,7 @@ import {
   ServiceFailed,
   writeEach,
 } from "../pattern-adapter.ts";
+import { readLines } from "../read-lines.ts";
 import type { TargetClient } from "../target-client.ts";
 import { checkSize, formatSchemaError, name, strictLineSchema } from "./line-schema.ts";
 
@@ -47,6 +48,8 @@ export const createItemsAdapter = (
       checkSize("value", value, { bytesMax: LIMITS.valueBytes }) ?? { id: parsed.data.id, value }
     );
   },
+  // A restore must get past an item of any size.
+  ...(adapterOptions.isBackup && { readLines: (file) => readLines(file, Infinity) }),
   nameIfSkippable(json) {
     // A well-formed line can only have exceeded the API's limits, which do not apply to SQL.
     const { data } = lineSchema.safeParse(json);

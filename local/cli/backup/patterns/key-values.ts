@@ -83,13 +83,9 @@ interface ListResult extends ServiceResult {
     | undefined;
 }
 
-interface PutResult extends ServiceResult {
-  readonly response?: Pick<Response, "headers"> | undefined;
-}
-
 interface KeyValueApi {
   list(query: ListQuery): Promise<ListResult>;
-  put(key: string, write: Put): Promise<PutResult>;
+  put(key: string, write: Put): Promise<ServiceResult>;
 }
 
 /** Writes lines with distinct keys, and returns those that must be written individually. */
@@ -111,18 +107,17 @@ export function createKeyValueAdapter(
   const { pattern, store, prefix, isBackup, backupAtMs = Date.now() } = target;
   const calls: KeyValueApi = KEY_VALUE_PATTERNS[pattern](client, store);
   /** Writes a key unless it exists. In a store, it also replaces a damaged one. */
-  const restore = async (key: string, put: Put) => {
-    const putIf = (condition: Partial<Put["headers"]>) =>
-      calls.put(key, { ...put, headers: { ...put.headers, ...condition } });
-    if (pattern === "bloom-sstable") {
-      const result = await putIf({ "If-Match": `"${restoreVersion(backupAtMs)}"` });
-      // An older store also rejects this write if the key does not exist.
-      const isAbsent =
-        result.error?.code === "precondition_failed" && !result.response?.headers.has("ETag");
-      if (!isAbsent) return result;
-    }
-    return await putIf({ "If-None-Match": "*" });
-  };
+  const restoreCondition =
+    pattern === "bloom-sstable"
+      ? { "If-Match": `"${restoreVersion(backupAtMs)}"` }
+      : { "If-None-Match": "*" as const };
+  // Validation and writing must agree on what has expired. A line that expires between them is written, with the shortest TTL.
+  const startedAtMs = Date.now();
+  const hasExpired = ({ expiresAtMs }: KeyRecord) => (expiresAtMs ?? Infinity) <= startedAtMs;
+  /** For each key of a single file, its last expired line, which also cancels the lines before it. */
+  const lastExpiredLines = new Map<string, number>();
+  const isLive = ({ number, entry }: Line<KeyRecord>) =>
+    !hasExpired(entry) && number > (lastExpiredLines.get(entry.key) ?? 0);
   return {
     async read(cursor) {
       const { data, error } = await calls.list({ prefix, cursor, limit: PAGE_SIZE });
@@ -134,33 +129,36 @@ export function createKeyValueAdapter(
       (expiresAtMs ?? Infinity) > Date.now()
         ? [key, `${contentType} ${expiresAtMs === null} ${hash("sha256", value)}`]
         : null,
+    async check({ number, entry }) {
+      if (!isBackup && hasExpired(entry)) lastExpiredLines.set(entry.key, number);
+    },
     async write(lines) {
-      const nowMs = Date.now();
-      const unexpiredLines = lines.filter(({ entry }) => (entry.expiresAtMs ?? Infinity) > nowMs);
-      const byKey = new Map(unexpiredLines.map((line) => [line.entry.key, line]));
+      const liveLines = lines.filter(isLive);
+      const byKey = new Map(liveLines.map((line) => [line.entry.key, line]));
       // If a batch is rejected, individual writes identify the bad record.
       await writeEach(
         await writeBatches([...byKey.values()]),
         ({ key }) => key,
         async ({ key, contentType, value, expiresAtMs }) => {
-          const put = { query: toTtl(expiresAtMs), headers: typeHeaders(contentType), body: value };
-          const { error } = await (isBackup ? restore(key, put) : calls.put(key, put));
+          const headers = { ...typeHeader(contentType), ...(isBackup && restoreCondition) };
+          const { error } = await calls.put(key, {
+            query: toTtl(expiresAtMs),
+            headers,
+            body: value,
+          });
           return getRejectionUnlessPresent(error, `keys of ${pattern}`, target);
         },
       );
-      return lines.length - unexpiredLines.length;
+      return lines.length - liveLines.length;
     },
   };
 }
 
-/** An older service ignores `Kv-Content-Type`, and stores the closest type that `fetch` can send. */
-function typeHeaders(type: string): Put["headers"] {
-  if (/^[ -~]+$/.test(type) && type === type.trim()) return { "Content-Type": type };
-  return {
-    // `fetch` sends each character as one byte, and the service reads UTF-8.
-    "Content-Type": Buffer.from(type.replace(/\p{Cc}/gu, " ")).toString("latin1"),
-    "Kv-Content-Type": encodeURIComponent(type),
-  };
+/** `Kv-Content-Type` overrides `Content-Type`, and carries the types that a header cannot. */
+function typeHeader(type: string): Put["headers"] {
+  return /^[ -~]+$/.test(type) && type === type.trim()
+    ? { "Content-Type": type }
+    : { "Content-Type": "application/octet-stream", "Kv-Content-Type": encodeURIComponent(type) };
 }
 
 export function serializeItem({

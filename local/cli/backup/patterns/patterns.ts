@@ -4,7 +4,7 @@ import { type ExportResult, exportFile, type TransferOptions } from "../export-f
 import { type ImportResult, importFile } from "../import-file.ts";
 import type { AdapterOptions, PatternAdapter } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
-import { type CsvOptions, csvLines } from "./board-csv.ts";
+import { type CsvOptions, createCsvReader } from "./board-csv.ts";
 import { createBoardsAdapter } from "./boards.ts";
 import { createItemsAdapter } from "./items.ts";
 import {
@@ -33,7 +33,7 @@ const NON_KEY_VALUE_TRANSFERS: Readonly<
       const { csv, log } = target;
       return {
         ...createBoardsAdapter(client, target),
-        ...(csv && { convertLines: (file: string) => csvLines(file, csv, log) }),
+        ...(csv && { readLines: createCsvReader(csv, log) }),
       };
     }),
   "line-streams": (client, target) => toFileTransfer(() => createTopicsAdapter(client, target)),

@@ -8,7 +8,7 @@ import { randomUUID } from "node:crypto";
 import { originalName } from "../../../../shared/client/methods/stored-name.ts";
 import { clearKeys } from "../../../../shared/client/patterns/bloom-sstable/clear-keys.ts";
 import { NAME } from "../../../../shared/kernel/name-rule.ts";
-import { isEndpointMissing, ServiceFailed } from "../pattern-adapter.ts";
+import { ServiceFailed } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
 import { PAGE_SIZE } from "./key-values.ts";
 
@@ -43,17 +43,14 @@ export function formatStoreNames(stores: readonly string[]): string {
 
 /** Throws an error with a user-facing message if the store has never been written to. */
 export async function assertStoreExists(client: TargetClient, store: string): Promise<void> {
-  // A store created by an earlier version appears in the store list only after a call such as this one.
+  // A store whose data predates the store list appears in it only after a call such as this one.
   const first = await client.request("GET /bloom-sstable/stores/{store}/keys", {
     path: { store },
     query: { limit: 1 },
   });
   if (first.data === undefined) throw new ServiceFailed(first.error);
   if (first.data.items.length > 0 || first.data.cursor !== null) return;
-  const stores = await listStores(client).catch((error: unknown) => {
-    if (error instanceof ServiceFailed && isEndpointMissing(error)) return [] as string[];
-    throw error;
-  });
+  const stores = await listStores(client);
   if (stores.includes(store)) return;
   const hint =
     stores.length > 0

@@ -196,26 +196,19 @@ async function putGroup(
     ...settings
   } = (isNewer && stored) || line;
   const body = { ...settings, ...(stored && { from: stored.from }) } as unknown as GroupBody;
-  // A line lacks `createdAt` if an earlier version wrote it, or if the exported group did not start from `latest`.
+  // A line lacks `createdAt` if its backup does not record that, or if the exported group did not start from `latest`.
   // Unless the stored group may be the one that was exported, the group is then rewound to receive all of the topic's
   // messages.
   const mayBeExportedGroup = stored !== null && conflict === null;
   const createdAt =
     body.from === "latest" ? (line.createdAt ?? (mayBeExportedGroup ? null : 1)) : null;
-  const put = (query: object) =>
+  const rejection = await putDefinition(definitionRevision, (query) =>
     client.request("PUT /line-streams/topics/{topic}/groups/{group}", {
       path: { topic, group },
       body,
-      query,
-    });
-  const rejection = await putDefinition(definitionRevision, async (query) => {
-    const result = await put({ ...query, ...(createdAt !== null && { createdAt }) });
-    if (createdAt === null || result.error?.code !== "bad_query") return result;
-    log?.(
-      `This version of the service cannot deliver earlier messages to ${topic}/${group}: the group only receives new ones.`,
-    );
-    return await put(query);
-  });
+      query: { ...query, ...(createdAt !== null && { createdAt }) },
+    }),
+  );
   if (stored !== null && createdAt !== null && stored.createdAt > createdAt) {
     log?.(
       `The group ${topic}/${group} was recreated after the backup. It receives the messages that it missed, and later ones are redelivered.`,

@@ -20,18 +20,12 @@ const SOURCE = `
   import { bloomSstable } from "./functions/bloom-sstable/index.ts";
   import { tooling } from "./functions/tooling/index.ts";
 
-  let [isUnbound, isOlder] = [false, false];
+  let isUnbound = false;
   const flip = (bytes, at) => bytes.with(at, ~bytes.at(at));
 
   export class SstableStore extends Base {
     constructor(ctx, env) {
       super(ctx, isUnbound ? { ...env, SSTABLES: undefined } : env);
-    }
-
-    /** To an older release, a restore expects an ordinary version. */
-    write(write) {
-      const isRestore = isOlder && write.condition.kind === "version";
-      return super.write(isRestore ? { ...write, condition: { kind: "version", version: "0" } } : write);
     }
 
     /** Damages the log or the newest table, or changes the deployment, and restarts. */
@@ -41,7 +35,6 @@ const SOURCE = `
       const { table_id } = sql.exec("SELECT table_id FROM manifest ORDER BY rowid DESC").toArray()[0] ?? {};
       const at = part === "index" ? -10 : 30;
       if (part === "binding") isUnbound = !isUnbound;
-      else if (part === "version") isOlder = true;
       else if (bucket) {
         const name = "app/" + this.ctx.id + "/" + table_id;
         const bytes = new Uint8Array(await (await bucket.get(name)).arrayBuffer());
@@ -185,7 +178,7 @@ it("restores a store whose writes the damage has stalled, even after a deleted k
   expect(await store.read()).toEqual(CURRENT);
 });
 
-it("restores an absent key with a single write to an older store", async () => {
+it("restores an absent key with a single write", async () => {
   const store = await startStore("SQLite");
   const path = { store: "carts", key: "note" };
   const kv = store.backup.clientOf("acme");
@@ -194,7 +187,6 @@ it("restores an absent key with a single write to an older store", async () => {
   await kv.request("PUT /bloom-sstable/stores/{store}/keys/{key}", { path, headers, body: "1" });
   await exportAll(store.backup);
   await store.db.delete("note");
-  await store.damage("version");
   await importAll(store.backup);
   expect(await store.db.list()).toMatchObject({ items: [{ key: "note" }] });
 });

@@ -125,13 +125,6 @@ describe("a backup of stores alone", () => {
   const owners = async (backup: BackupOptions) =>
     (await exportedFiles(backup)).map(({ tenant }) => tenant);
 
-  it("lists all tenants if the service does not know the filter", async () => {
-    const backup = backupOf(STORES, ({ address }, send) =>
-      send(address.replace("with=", "unknown=")),
-    );
-    expect(await owners(backup)).toEqual(["t1", "t2"]);
-  });
-
   it("rejects a misspelled tenant", async () => {
     const backup = backupOf({ ...STORES, tenants: ["t1", "t3", "typo"] });
     await expect(exportAll(backup)).rejects.toThrow("No data was found for the tenant typo");
