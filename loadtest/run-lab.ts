@@ -32,7 +32,6 @@ import {
   CONCURRENT_RUN,
   type Fingerprint,
   type GeneratorName,
-  generatorOf,
   RUN_FORMAT,
   RUN_VERSION,
   type Run,
@@ -249,7 +248,7 @@ const plusNetwork = (limit: Run["limit"], networkMs: number): Run["limit"] => ({
 /** Runs of different generators cannot be compared, so a run uses the generator of its baseline. */
 function requiredGenerator({ options: { generator }, baseline }: Job): GeneratorName | null {
   if (baseline === null) return generator;
-  const required = generatorOf(baseline);
+  const required = baseline.generator;
   if (generator === null || generator === required) return required;
   throw new OptionError(
     `Run ${baseline.id} was measured with the ${required} generator, and runs of different generators are not compared. Omit --generator, or measure a new baseline with --generator ${generator}.`,

@@ -18,7 +18,7 @@ const old = syntheticRun({
   repeats: 2,
   plannedMs: 50,
 });
-const [disturbed, quiet] = old.sessions.map((session) => ({ ...session, discarded: [] }));
+const [disturbed, quiet] = old.sessions;
 if (disturbed === undefined || quiet === undefined) throw new Error("there are two sessions");
 const settings = {
   tiers: ["light", "heavy"],
@@ -46,7 +46,7 @@ describe("resuming a run", () => {
     expect(() => readLabOptions(["--resume", "a", "--tier", "light"])).toThrow(
       "--tier cannot be used with --resume",
     );
-    expect(() => restoreOptions(old, readLabOptions([]))).toThrow("earlier version of the lab");
+    expect(() => restoreOptions(old, readLabOptions([]))).toThrow("has no saved settings");
   });
 
   const same = { ...empty.fingerprint, codeSha256: "clean", isOwnStack: true };

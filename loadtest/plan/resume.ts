@@ -9,13 +9,7 @@
 import { commandText, IS_PACKAGE } from "../../local/command-support/install-location.ts";
 import { allSessions } from "../run-file/journal.ts";
 import type { ScenarioRecord } from "../run-file/scenarios.ts";
-import {
-  type Fingerprint,
-  generatorOf,
-  type Run,
-  type Session,
-  type Settings,
-} from "../run-file/schema.ts";
+import type { Fingerprint, Run, Session, Settings } from "../run-file/schema.ts";
 import { type LabOptions, OptionError, readKeyFromEnv } from "./options.ts";
 import type { PlannedSession } from "./plan.ts";
 
@@ -45,7 +39,7 @@ export function restoreOptions(run: Run, cliOptions: LabOptions): LabOptions {
     failOnWorse,
     target,
     key: cliOptions.key ?? readKeyFromEnv(target),
-    generator: generatorOf(run),
+    generator: run.generator,
     seed: run.seed,
     limit: run.limit,
     patterns: run.patterns.map(({ id }) => id),
@@ -55,7 +49,7 @@ export function restoreOptions(run: Run, cliOptions: LabOptions): LabOptions {
 export function requireSettings({ id, settings }: Run): Settings {
   if (settings !== undefined) return settings;
   throw new OptionError(
-    `Run ${id} was made by an earlier version of the lab, and cannot be resumed. Start a new run: ${commandText("lab")}`,
+    `Run ${id} has no saved settings, and cannot be resumed. Start a new run: ${commandText("lab")}`,
   );
 }
 

@@ -7,7 +7,7 @@
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Conclusions } from "../recommendations/conclusions.ts";
 import type { Guide } from "../recommendations/guide.ts";
-import { type GeneratorName, generatorOf, type Run } from "../run-file/schema.ts";
+import type { GeneratorName, Run } from "../run-file/schema.ts";
 import type { DistanceResult } from "../scenarios/distance/results.ts";
 import type { HotKeyResult } from "../scenarios/hot-key/results.ts";
 import type { OutageResult } from "../scenarios/outage/results.ts";
@@ -45,7 +45,7 @@ export interface Summary {
   /** The response time limit that defines the peak throughput and the sustained rate. */
   readonly limit: Run["limit"];
   readonly patterns: readonly PatternSummary[];
-  /** For each pair, the mean time of `pattern` divided by that of `other`, paired by round. Empty in older runs. */
+  /** For each pair, the mean time of `pattern` divided by that of `other`, paired by round. Empty if they did not take turns. */
   readonly ratios: readonly {
     readonly pattern: PatternId;
     readonly other: PatternId;
@@ -86,7 +86,7 @@ export interface PatternSummary {
    * the limit. `null` if even one caller misses the limit, or if it was not measured.
    */
   readonly capacityPerSecond: Interval | null;
-  /** The load generator's share of the machine's CPU at that rate. Absent for deployments and older runs. */
+  /** The load generator's share of the machine's CPU at that rate. Absent for deployments, and for run files below version 8. */
   readonly generatorCpuShare?: number | null;
   /** The arrival rate at which the limit held in every repeat, timed from the scheduled start. `null` if none did. */
   readonly sustainedPerSecond: number | null;
@@ -168,7 +168,7 @@ export function buildSummary({ results, comparison, ...guide }: Guide): Summary 
     startedAt: run.startedAt,
     commit: run.fingerprint.commit,
     target: run.target.name,
-    generator: generatorOf(run),
+    generator: run.generator,
     ...(run.method && { method: run.method }),
     valid: run.verdict.valid,
     disturbed: trust.isDisturbed,

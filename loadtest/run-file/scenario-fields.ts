@@ -10,6 +10,6 @@ export const scenarioVerdict = {
   failures: z.array(z.strictObject({ pattern: patternId, reason: z.string() })),
   /** Reasons why the numbers cannot be trusted, such as a fault that never occurred, with one sentence for each. */
   doubts: z.array(z.string()),
-  /** The doubts that only say that the machine was busy. They affect times, but not counts. Since version 6. */
+  /** The doubts that only say that the machine was busy. They affect times, but not counts. */
   disturbances: z.array(z.string()).optional(),
 };

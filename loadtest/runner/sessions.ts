@@ -168,7 +168,7 @@ function recordFailure(
   error: LoadFailedError,
   { journal, target, log }: Attempt,
 ): void {
-  // A deployment of an earlier version does not serve the route that uses the SDK.
+  // Only the full service has the route that uses the SDK, and a Worker that mounts the patterns does not.
   const isRouteMissing = planned.isSdk && error.isRejected && target.stack() === null;
   const empty = createEmptySession(planned, error);
   // An earlier result that is trustworthy was measured with other slices, so it cannot stay.

@@ -45,9 +45,9 @@ export interface CapacityResult {
    */
   readonly perSecond: Estimate | null;
   readonly callers: number | null;
-  /** The fastest level within the limit. Before version 8, it precedes the first miss. */
+  /** The fastest level within the limit. In a run file below version 8, it precedes the first miss. */
   readonly bestLevel: CapacityLevel | null;
-  /** Since version 8: the tail latency, and the generator's share of the machine's CPU, while `perSecond` was measured. */
+  /** Only in a run file of version 8: the tail latency, and the generator's share of the machine's CPU, while `perSecond` was measured. */
   readonly atPeak: { readonly limitMs: number; readonly generatorCpuShare: number | null } | null;
   /** Fewest callers first. */
   readonly levels: readonly CapacityLevel[];

@@ -6,7 +6,7 @@
  * intervals do not overlap, and the difference is large. The bench finds smaller ones.
  */
 import type { PatternId } from "../../shared/patterns.ts";
-import { generatorOf, type Run, THROUGHPUT_RUN_VERSION } from "../run-file/schema.ts";
+import { type Run, THROUGHPUT_RUN_VERSION } from "../run-file/schema.ts";
 import { ERROR_RATE_MAX } from "./capacity.ts";
 import { type Estimate, isSignificantlyBetter } from "./interval.ts";
 import { isInterleaved } from "./load-numbers.ts";
@@ -55,7 +55,7 @@ export interface Comparison {
 }
 
 export function compareRuns(now: Results, before: Results): Comparison {
-  const isSameGenerator = generatorOf(now.run) === generatorOf(before.run);
+  const isSameGenerator = now.run.generator === before.run.generator;
   const isTrusted = isSameGenerator && !isDoubtful(now.run) && !isDoubtful(before.run);
   const canDiffer = (metric: ComparedMetric) =>
     isTrusted && (isSameMethod(now.run, before.run) || metric === "capacity");
@@ -63,7 +63,7 @@ export function compareRuns(now: Results, before: Results): Comparison {
     const earlier = before.patterns.find(({ pattern }) => pattern.id === result.pattern.id);
     return earlier === undefined ? [] : [{ id: result.pattern.id, result, earlier }];
   });
-  const workload = ({ pattern }: PatternResult) => pattern.workloadVersion ?? 1;
+  const workload = ({ pattern }: PatternResult) => pattern.workloadVersion;
   const skipped = pairs
     .filter(({ result, earlier }) => workload(result) !== workload(earlier))
     .map(({ id }) => id);
@@ -171,8 +171,8 @@ function findCaveats({ run, patterns }: Results, before: Results): string[] {
       : "the methods differ: only one of the runs measured all patterns at the same time";
   const doubtful = [run, baseline].filter(isDoubtful).map(({ id }) => id);
   return [
-    generatorOf(run) !== generatorOf(baseline) &&
-      `The runs are not compared, because their load generators differ: ${generatorOf(run)} in this run, ${generatorOf(baseline)} in the other. Measure a new baseline.`,
+    run.generator !== baseline.generator &&
+      `The runs are not compared, because their load generators differ: ${run.generator} in this run, ${baseline.generator} in the other. Measure a new baseline.`,
     !isSameMethod(run, baseline) &&
       `Differences in response time are not reported, because ${methodDifference}. Measure a new baseline.`,
     !isSameThroughputMethod(run, baseline) &&

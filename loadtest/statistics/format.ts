@@ -2,7 +2,7 @@
  * @module
  * Formats numbers identically on every machine, so that a regenerated report has the same bytes.
  */
-import { generatorOf, type Run } from "../run-file/schema.ts";
+import type { Run } from "../run-file/schema.ts";
 
 const integerFormat = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
 const decimalFormat = new Intl.NumberFormat("en-US", { maximumFractionDigits: 3 });
@@ -46,7 +46,7 @@ export const limitText = ({ quantile, ms }: Run["limit"]): string =>
 
 /** `k6 1.8.1`, `the built-in generator` */
 export const generatorText = (run: Run): string =>
-  generatorOf(run) === "k6"
+  run.generator === "k6"
     ? `k6 ${run.fingerprint.versions["k6"] ?? ""}`.trim()
     : "the built-in generator";
 

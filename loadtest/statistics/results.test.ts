@@ -101,7 +101,10 @@ describe("results", () => {
     expect(disturbed.otherProgramsShare).toBeGreaterThan(
       computeResults(run).trust.otherProgramsShare ?? 1,
     );
-    expect(disturbed.discarded).toHaveLength(2);
+    const discarded = [{ step: 0, name: "leaderboard, repeat 1", part: 0, reason: "busy" }];
+    expect(computeResults({ ...run, discarded }).trust.discarded).toEqual([
+      "leaderboard, repeat 1: busy",
+    ]);
     const reasons = ["The run was stopped before all patterns were measured."];
     const stopped = computeResults({ ...run, verdict: { valid: false, reasons } }).trust;
     expect(stopped).toMatchObject({ isTrustworthy: false, doubts: reasons });

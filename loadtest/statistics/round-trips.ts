@@ -9,7 +9,7 @@ export const STORE_RTTS_MS = [5, 100] as const;
 export interface RoundTrips {
   /** Sequential calls to stores and Durable Objects per request. */
   readonly mean: number;
-  /** Runs before version 3 did not count calls to Durable Objects. */
+  /** Set if no load reported its round trips, so that calls to Durable Objects are not counted. */
   readonly isLowerBound: boolean;
 }
 

@@ -108,13 +108,10 @@ export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
     failedPatterns: patterns.filter(({ failures }) => failures.length > 0).length,
     doubts,
     resumed: Math.max(0, parts.length - 1),
-    discarded: [
-      ...labelBySession(sessions, (session) => session.discarded ?? []),
-      ...discarded.map(
-        ({ name, part, reason }) =>
-          `${name}${parts.length > 1 ? `, in part ${part + 1}` : ""}: ${reason}`,
-      ),
-    ],
+    discarded: discarded.map(
+      ({ name, part, reason }) =>
+        `${name}${parts.length > 1 ? `, in part ${part + 1}` : ""}: ${reason}`,
+    ),
   };
 }
 

@@ -75,6 +75,7 @@ export function syntheticPattern(id: PatternId): MeasuredPattern {
     title: known?.title ?? id,
     promise: known?.promise ?? "",
     workload: "half of this, half of that",
+    workloadVersion: 1,
     verifies: "everything",
     consistency: "fresh",
     operations: OPERATIONS[id].map(([operation, label, kind, share]) => ({

@@ -61,6 +61,7 @@ export function syntheticRun(plan: SyntheticPlan = {}): Run {
     target: plan.isRemote
       ? { kind: "remote", name: "kv.example.com" }
       : { kind: "local", name: "local stack" },
+    generator: "k6",
     fingerprint: {
       commit: "0123456789abcdef0123456789abcdef01234567",
       dirty: false,
@@ -126,7 +127,6 @@ function syntheticSession(plan: SessionPlan): Session {
     failures: isFailing ? ["99% of the requests failed (status_503)"] : [],
     doubts: isDisturbed ? [DISTURBANCE] : [],
     disturbances: isDisturbed ? [DISTURBANCE] : [],
-    discarded: isDisturbed ? [DISTURBANCE, DISTURBANCE] : [],
   };
 }
 

@@ -6,9 +6,9 @@ import { type HotPattern, isHotPattern } from "./operations.ts";
 /** One repeat of one `Subject`, on a new key. */
 const repeatSchema = z.strictObject({
   pattern: z.custom<HotPattern>((id) => typeof id === "string" && isHotPattern(id)),
-  /** Absent for the pattern's usual operation. Since version 6. */
+  /** Absent for the pattern's usual operation. */
   method: z.literal("increment").optional(),
-  /** Whether each caller had its own isolate. Since version 6. */
+  /** Whether each caller had its own isolate. */
   isSpread: z.boolean().optional(),
   /** Callers start calls for this long, and then finish the last one. */
   durationMs: z.number().positive(),
