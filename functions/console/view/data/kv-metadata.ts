@@ -20,7 +20,7 @@ export function splitMetadata(stored: Uint8Array, type: string): ValueParts {
   });
   const atNewline = splitAt(stored.indexOf(0x0a) + 1);
   if (isJson(atNewline.metadata)) return atNewline;
-  // Earlier versions of the console indented the metadata of an empty value.
+  // The stored metadata of an empty value may be indented over several lines.
   const atEnd = splitAt(stored.length);
   return { ...(isJson(atEnd.metadata) ? atEnd : atNewline), isDamaged: true };
 }
