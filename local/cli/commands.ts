@@ -70,12 +70,6 @@ export const COMMANDS: readonly PackageCommand[] = [
     parts: ["libraries", "postgres"],
   },
   {
-    name: "local",
-    module: "local/cli/start",
-    summary: "alias for start",
-    parts: STACK,
-  },
-  {
     name: "lab",
     module: "loadtest/lab",
     summary: "load test the patterns, locally or against a deployment",

@@ -99,7 +99,7 @@ describe("npx node local/make-secret.ts", () => {
   });
 });
 
-describe("npm run local -- --only", () => {
+describe("npm start -- --only", () => {
   it.for(["redis-http", "neon-http"])("%s prints its own help", async (part, { expect }) => {
     for (const argv of [
       ["--only", part, "--help"],

@@ -65,7 +65,7 @@ const OPTIONS = {
   only: {
     kind: "text",
     value: "PART",
-    help: `run only redis-http or neon-http; options: ${withArguments(commandText("local"), "--only PART --help")}`,
+    help: `run only redis-http or neon-http; options: ${withArguments(commandText("start"), "--only PART --help")}`,
   },
 } as const satisfies Readonly<Record<string, OptionSpec>>;
 

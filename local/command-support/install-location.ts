@@ -59,7 +59,6 @@ const CHECKOUT_COMMANDS = {
   start: "npm start",
   // `npm run dev` runs the service itself.
   dev: "npx node local/cli/dev/main.ts",
-  local: "npm run local",
   redis: "npm run redis",
   postgres: "npm run postgres",
   exec: "npm run exec",

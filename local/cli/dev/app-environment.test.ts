@@ -54,14 +54,10 @@ describe("the variables of dev", () => {
     join(import.meta.dirname, "../init/templates/example-only.ts"),
     "utf8",
   );
-  const GUARD_OF_0_4 = 'if (String(c.env?.KV_EXAMPLES) === "true") return await next();';
 
   it.for([
     [{ "guard.ts": GUARD }, "local"],
-    [{ "guard.ts": GUARD, "env.ts": 'type Env = { KV_EXAMPLES?: "true" };' }, "local"],
-    [{ "guard.ts": GUARD_OF_0_4 }, "true"],
-    [{ "guard.ts": GUARD, "old.ts": GUARD_OF_0_4 }, "true"],
-    [{ "wrangler.toml": 'vars.KV_EXAMPLES = "false"' }, "true"],
+    [{ "wrangler.toml": 'vars.KV_EXAMPLES = "false"' }, "local"],
     [{ ".dev.vars": "KV_EXAMPLES=false\n" }, undefined],
     [{ "a.ts": "" }, undefined],
   ] as const)("with %j set KV_EXAMPLES to %s", async ([files, value], { expect }) => {
@@ -85,14 +81,19 @@ describe("the variables of dev", () => {
     expect(logged.some((line) => notice.test(line))).toBe(hasNotice);
   });
 
-  it("leave a local Postgres in vars to the shared code that uses it", async ({ expect }) => {
-    const { open, logged } = projectWith({
-      "wrangler.toml": 'vars.DATABASE_URL = "postgres://me@localhost/app"',
-    });
-    const { variables, close } = await open(["postgres"]);
-    await close();
-    expect(variables).not.toHaveProperty("DATABASE_URL");
-    expect(logged).toContainEqual(expect.stringContaining("pass --with postgres"));
+  it("override a local Postgres in vars with a notice, unless it is also in .dev.vars", async ({
+    expect,
+  }) => {
+    const own = 'DATABASE_URL = "postgres://me@localhost/app"';
+    const run = async (files: Files) => {
+      const { open, logged } = projectWith({ "wrangler.toml": `vars.${own}`, ...files });
+      const { variables, close } = await open(["postgres"]);
+      await close();
+      const hasNotice = logged.some((line) => /overrides DATABASE_URL .*\.dev\.vars/.test(line));
+      return { isOverridden: "DATABASE_URL" in variables, hasNotice };
+    };
+    expect(await run({})).toEqual({ isOverridden: true, hasNotice: true });
+    expect(await run({ ".dev.vars": own })).toEqual({ isOverridden: false, hasNotice: false });
   });
 
   it.for([

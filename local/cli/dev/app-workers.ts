@@ -47,8 +47,18 @@ export function usesPackage(project: Project): boolean {
   );
 }
 
-export function usesPackageDirectly(project: Project): boolean {
-  return declaresPackage(project) || mentionsPackage(ownSources(project));
+/** @param workers all Workers of the run, starting with the one that receives the requests */
+export function needsRedisOnlyForSharedCode(
+  project: Project,
+  workers: readonly AppWorker[],
+): boolean {
+  const directUsers = workers
+    .map((worker) => worker.project)
+    .filter((one, at) => at === 0 || declaresPackage(one) || mentionsPackage(ownSources(one)));
+  if (!directUsers.includes(project)) return true;
+  const needsRedis = (user: Project) =>
+    neededStores(ownSources(user), user).some((store) => store !== "postgres");
+  return !variable(project, "UPSTASH_REDIS_REST_URL") && !directUsers.some(needsRedis);
 }
 
 function declaresPackage(project: Project): boolean {
@@ -59,7 +69,7 @@ function declaresPackage(project: Project): boolean {
 }
 
 /** Reads the Worker's own folder, without the code that it shares with others. */
-export function ownSources(project: Project): string[] {
+function ownSources(project: Project): string[] {
   return readSourceFiles(sourceDir(project)).map(({ text }) => text);
 }
 
@@ -68,7 +78,7 @@ export function workerStores(project: Project, dataDir: string): Store[] {
   const stores = neededStores([...projectSources(project), ...workspaceSources(project)], project);
   const hasRedis = (id: string) => existsSync(join(dataDir, "redis", id));
   if (!hasRedis("main") || hasRedis("node-1")) return stores;
-  // Before 0.13.0, shared code kept its ring, quorum and shards in the main Redis. New nodes would hide that data.
+  // A data folder without nodes may have shared code's ring, quorum and shards in its main Redis. New nodes would hide them.
   const needsNodes = neededStores(ownSources(project), project).includes("redis-nodes");
   return stores.filter((store) => store !== "redis-nodes" || needsNodes);
 }

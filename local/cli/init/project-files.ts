@@ -182,9 +182,6 @@ export default app;
 `;
 }
 
-/** The condition under which `withPatterns` serves a route outside its `PATHS`, such as `/health/ready`. */
-export const IS_OWN_ROUTE = "app.routes.some(({ path }) => path === pathname)";
-
 /** The first line of a fetch handler that `withPatterns` cannot wrap. */
 export function routingLine({ isClass }: { isClass: boolean }): string {
   return `if (new URL(request.url).pathname.startsWith("${TOOLING_PATH}")) return kvRoutes.fetch(request, ${isClass ? "this.env, this.ctx" : "env, ctx"});`;
@@ -219,7 +216,7 @@ export function withPatterns<Worker extends object>(worker: Worker): Worker {
     ...worker,
     fetch(request: Request, env: object, context: ExecutionContext) {
       const { pathname } = new URL(request.url);
-      const isRoute = ${IS_OWN_ROUTE};
+      const isRoute = app.routes.some(({ path }) => path === pathname);
       if (isRoute || PATHS.some((path) => \`\${pathname}/\`.startsWith(path))) {
         return app.fetch(request, env, context);
       }

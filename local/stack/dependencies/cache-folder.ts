@@ -6,7 +6,7 @@
  * |---|---|
  * | `<part>/<hash>/` | one version of a part (`on-demand-dependencies.ts`) |
  * | `code/<hash>/` | the code of one build, with links to its parts |
- * | `<hash>/` | a complete installation by an earlier version of the package, 410 MB |
+ * | `<hash>/` | an installation that is not split into parts, 410 MB. It is never used, only deleted |
  * | `redis-server/` | the distribution's Redis, for a user without root (`unpack-redis.ts`) |
  * | `ca-certificates.pem` | Node's CA certificates, on a system without any (`ca-certificates.ts`) |
  * | `bin/` | binaries that a command has built (k6) |

@@ -49,7 +49,7 @@ Finer differences from Neon:
 /** Serves until Ctrl-C. Exits with a message on stderr if the arguments are invalid or the database is unusable. */
 export async function runNeonHttpOnly(
   argv: readonly string[],
-  usage: string = withArguments(commandText("local"), "--only neon-http"),
+  usage: string = withArguments(commandText("start"), "--only neon-http"),
 ): Promise<void> {
   const { options } = readCommandLine(
     {

@@ -50,7 +50,7 @@ interface CommandVariant {
 }
 
 const ONLY_REDIS_HTTP: CommandVariant = {
-  usage: withArguments(commandText("local"), "--only redis-http"),
+  usage: withArguments(commandText("start"), "--only redis-http"),
   redis: "redis://127.0.0.1:6379",
 };
 

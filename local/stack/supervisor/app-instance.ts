@@ -4,14 +4,14 @@
  * change hides all data.
  *
  * Normally none is set: the Worker then has the same instance with and without stores, and under a plain `wrangler dev`.
- * Earlier versions of `start` set it to `dev`, so a project that has data under that name keeps it.
+ * A project that already has local data under the instance `dev` keeps that name.
  */
 import { createHash, createHmac } from "node:crypto";
 import { createReadStream, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PATTERNS } from "../../../shared/patterns.ts";
 
-export const LEGACY_INSTANCE = "dev";
+export const DEV_INSTANCE = "dev";
 
 interface Folders {
   readonly dataDir: string;
@@ -35,8 +35,8 @@ export async function existingInstance({
 }: Folders): Promise<string | null | undefined> {
   const path = instanceFile(dataDir);
   if (existsSync(path)) return readFileSync(path, "utf8").trim() || null;
-  const isLegacy = hasLegacyObjects(projectDir) || (await hasLegacyKeys(dataDir));
-  return isLegacy ? LEGACY_INSTANCE : undefined;
+  const hasDevData = hasDevObjects(projectDir) || (await hasDevKeys(dataDir));
+  return hasDevData ? DEV_INSTANCE : undefined;
 }
 
 /** Whether a dev server has stored an object of this class in a state folder. */
@@ -58,12 +58,12 @@ const objectsDir = (stateDir: string) => join(stateDir, "v3", "do");
  * The Durable Objects with fixed names: coordinators and the list of stores, the list of lock spaces, and rate limit
  * policies.
  */
-const LEGACY_OBJECTS = ["", "/main", "/main/policies"].map((rest) => LEGACY_INSTANCE + rest);
+const DEV_OBJECTS = ["", "/main", "/main/policies"].map((rest) => DEV_INSTANCE + rest);
 
-function hasLegacyObjects(projectDir: string): boolean {
+function hasDevObjects(projectDir: string): boolean {
   const dir = objectsDir(wranglerStateDir(projectDir));
   return listFolder(dir).some((namespace) =>
-    LEGACY_OBJECTS.some((name) =>
+    DEV_OBJECTS.some((name) =>
       existsSync(join(dir, namespace, `${objectId({ namespace, name })}.sqlite`)),
     ),
   );
@@ -78,13 +78,13 @@ function objectId({ namespace, name }: Readonly<Record<"namespace" | "name", str
 }
 
 /** Matches only the start of a key, because snapshots compress the rest. */
-const LEGACY_KEY = new RegExp(
-  `(?<![A-Za-z_])${LEGACY_INSTANCE}:(?:${PATTERNS.map(({ id }) => id.slice(0, 4)).join("|")})`,
+const DEV_KEY = new RegExp(
+  `(?<![A-Za-z_])${DEV_INSTANCE}:(?:${PATTERNS.map(({ id }) => id.slice(0, 4)).join("|")})`,
 );
 const OVERLAP_CHARS = 16;
 
 /** Searches Redis's data files directly, because the result is needed before any store starts. */
-async function hasLegacyKeys(dataDir: string): Promise<boolean> {
+async function hasDevKeys(dataDir: string): Promise<boolean> {
   const redisDir = join(dataDir, "redis");
   const files = existsSync(redisDir)
     ? readdirSync(redisDir, { recursive: true, encoding: "utf8" })
@@ -93,7 +93,7 @@ async function hasLegacyKeys(dataDir: string): Promise<boolean> {
     let text = "";
     for await (const chunk of createReadStream(join(redisDir, file), "latin1")) {
       text = text.slice(-OVERLAP_CHARS) + chunk;
-      if (LEGACY_KEY.test(text)) return true;
+      if (DEV_KEY.test(text)) return true;
     }
   }
   return false;

@@ -45,8 +45,8 @@ function isForeign(path: string, signature: RegExp): boolean {
   return text !== "" && !signature.test(text);
 }
 
-/** The tenant of data folders from the first two 0.1.0 releases, which did not record their tenant. */
-const LEGACY_TENANT = "local";
+/** The tenant of a data folder that has data, but no record of its tenant. */
+const UNRECORDED_TENANT = "local";
 
 const DATA_FOLDERS = ["redis", "postgres", "worker"];
 
@@ -57,7 +57,7 @@ const DATA_FOLDERS = ["redis", "postgres", "worker"];
 export function resolveTenant(dataDir: string): string {
   const path = join(dataDir, "tenant");
   const isEmpty = !DATA_FOLDERS.some((folder) => existsSync(join(dataDir, folder)));
-  if (!isEmpty) return existsSync(path) ? readFileSync(path, "utf8").trim() : LEGACY_TENANT;
+  if (!isEmpty) return existsSync(path) ? readFileSync(path, "utf8").trim() : UNRECORDED_TENANT;
   writeFileSync(path, `${MAIN_TENANT}\n`);
   return MAIN_TENANT;
 }

@@ -80,7 +80,7 @@ export class StackProcesses {
   }
 
   /**
-   * Starts the server before neon-http, so that no client reaches it while it migrates data from an earlier version.
+   * Starts the server before neon-http, so that no client reaches it while it migrates PGlite's data.
    */
   async startPostgres(): Promise<void> {
     await this.#runOnKinds("start", "postgres-server");

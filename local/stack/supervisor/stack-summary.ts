@@ -25,7 +25,7 @@ export function stackSummary(options: {
     ["", `for Neon's driver: neonConfig.fetchEndpoint = "${file.postgres.sqlUrl}";`],
     ["Faults", file.faults.url],
     ["Data", folder.startsWith("..") || folder === "" ? dataDir : folder],
-    ["API key", file.key + legacyTenantNote(file)],
+    ["API key", file.key + otherTenantNote(file)],
     ["Console", `${page}/#key=${file.key}`],
     ["Try", `curl -H "Authorization: Bearer ${file.key}" ${file.url}/cache-aside/stats`],
     ["Stop", "Ctrl-C"],
@@ -45,8 +45,8 @@ export function exportLine({ url, key, faults }: StackFile): string {
   return `export URL=${url} KEY=${key} CONTROL=${faults.url} PAGE_KEY=${derivePageKey(key)}`;
 }
 
-/** Points out a legacy tenant, because a program that uses the default tenant would not find this folder's data. */
-function legacyTenantNote({ tenant }: StackFile): string {
+/** Points out another tenant than the default, because a program that uses the default tenant would not find this folder's data. */
+function otherTenantNote({ tenant }: StackFile): string {
   if (tenant === MAIN_TENANT) return "";
   return `  (tenant "${tenant}", because this folder has data from an earlier version; a new folder uses "${MAIN_TENANT}")`;
 }

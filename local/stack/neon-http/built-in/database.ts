@@ -2,7 +2,7 @@
  * @module
  * Connections to the built-in Postgres: its socket, and one bounded pool for each user and database.
  *
- * Unknown user or database names fall back to the main database, because earlier versions accepted them.
+ * Unknown user or database names fall back to the main database, so that a deployment's connection string works.
  */
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";

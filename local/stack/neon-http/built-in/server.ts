@@ -9,7 +9,7 @@
  * | in its folder | |
  * |---|---|
  * | `cluster` | the Postgres data |
- * | `pglite` | data from an earlier version, until it has been migrated to `cluster` (`../pglite/migrate.ts`) |
+ * | `pglite` | data in the format of PGlite, until it has been migrated to `cluster` (`../pglite/migrate.ts`) |
  * | `libraries` | symlinks to shared libraries, recreated on each start |
  * | `postgres.log` | the server log |
  */
@@ -55,7 +55,7 @@ const SETTINGS = {
 
 export interface ServerOptions {
   readonly folder: string;
-  /** The database into which data from an earlier version is migrated. */
+  /** The database into which PGlite's data is migrated. */
   readonly main: DatabaseNames;
   /** Postgres settings that extend or override the defaults. */
   readonly settings?: Readonly<Record<string, string | number>>;

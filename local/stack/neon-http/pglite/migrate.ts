@@ -1,14 +1,11 @@
 /**
  * @module
- * The first 0.1.0 release stored its data in PGlite, a WebAssembly build of Postgres whose files no
- * other Postgres can read. This module migrates that data to the built-in Postgres on the first start.
+ * Migrates a data folder of PGlite, a WebAssembly build of Postgres whose files no other Postgres can read, to the
+ * built-in Postgres on the first start.
  *
  * 1. The old data stays in `<folder>/pglite` until the new data is complete, has the same row counts, and is flushed to
  *    disk.
  * 2. An interrupted migration starts over on the next start.
- *
- * This folder and the two `@electric-sql` packages can be removed once PGlite data folders are no longer supported.
- * Users who still have one can then migrate it by running 0.6.0 once.
  */
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
