@@ -7,7 +7,6 @@ import type { Context } from "hono";
 import { asRecord } from "../../shared/kernel/as-record.ts";
 import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
-import { warnOnce } from "../../shared/kernel/warnings.ts";
 
 /**
  * The tenant of the innermost `session()` with the option `tenant` that is serving a request, or null if its lookup has
@@ -20,41 +19,29 @@ export const checkedTenants: WeakMap<Context, string | null | undefined> =
 export const NO_TENANT_REASON: string = `This request belongs to no known tenant. A tenant's name ${PLAIN_NAME_RULE}`;
 
 /**
- * Returns the function that finds a request's tenant, or undefined if the option does not apply. That function returns
- * null if there is no valid tenant.
+ * Returns the function that finds a request's tenant, or undefined without the option. That function returns null if
+ * there is no valid tenant.
  *
- * A JavaScript app may pass the result of its lookup instead of a function, and is then held to that result.
+ * @throws TypeError if the option is not a function, even if it is `undefined`
  */
 export function tenantLookup<Args extends unknown[]>(
   method: string,
-  options: { readonly tenant?: ((...args: Args) => unknown) | undefined },
+  options: { readonly tenant?: (...args: Args) => unknown },
 ): ((...args: Args) => Promise<string | null>) | undefined {
   if (!("tenant" in asRecord(options))) return undefined;
   const { tenant } = options;
   if (typeof tenant === "function")
     return async (...args) => parseTenant(method, await tenant(...args));
-  const constant: unknown = tenant;
-  if (typeof constant !== "string" && constant !== null && !("then" in asRecord(constant))) {
-    warnOnce(
-      `${method}: the option \`tenant\` has the type ${typeof constant}, so it is ignored and does not keep tenants apart. Pass a function that returns the tenant.`,
-    );
-    return undefined;
-  }
-  return async () => {
-    const name = parseTenant(method, await constant);
-    if (name === null)
-      warnOnce(`${method}: the option \`tenant\` names no valid tenant, so nobody is admitted.`);
-    return name;
-  };
+  throw new TypeError(
+    `${method}: the option \`tenant\` must be a function that returns the tenant, such as \`() => "main"\`, but its type is ${typeof tenant}.`,
+  );
 }
 
 function parseTenant(method: string, name: unknown): string | null {
   if (typeof name === "string") return PLAIN_NAME.test(name) ? name : null;
   // Any visitor can cause a missing or invalid name, but another type is a mistake in the program.
-  if (name) {
-    warnOnce(
-      `${method}: \`tenant\` returned a value of the type ${typeof name}, so nobody is admitted. Return the tenant's name as a string.`,
-    );
-  }
-  return null;
+  if (!name) return null;
+  throw new TypeError(
+    `${method}: \`tenant\` must return the tenant's name as a string, not a value of the type ${typeof name}.`,
+  );
 }

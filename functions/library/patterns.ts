@@ -12,7 +12,7 @@ import { leaderboard } from "../leaderboard/index.ts";
 import { lineStreams } from "../line-streams/index.ts";
 import { quorumConsistency } from "../quorum-consistency/index.ts";
 import { rateLimiting } from "../rate-limiting/index.ts";
-import { sessionStore } from "../session-store/pattern.ts";
+import { sessionStore } from "../session-store/index.ts";
 import { shardingReplica } from "../sharding-replica/index.ts";
 import { type PatternsOptions, patternsOf } from "./patterns-of.ts";
 

@@ -81,9 +81,9 @@ export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
    *
    * Each tenant has a full allowance, so return only tenants that exist, and leave the option off limits by address.
    */
-  readonly tenant?:
-    | ((c: Context<E>) => string | null | undefined | Promise<string | null | undefined>)
-    | undefined;
+  readonly tenant?: (
+    c: Context<E>,
+  ) => string | null | undefined | Promise<string | null | undefined>;
   /** A custom response to a request over the limit. The headers are added to it. */
   readonly onLimited?:
     | ((c: Context<E>, retryAfterMs: number) => Response | Promise<Response>)

@@ -30,6 +30,8 @@ export interface SessionAccess extends SessionStores {
    */
   readonly cacheKey?: object | undefined;
   readonly policy: SessionPolicy;
+  /** The tenant that owns the sessions that are stored under `app`. Default: `main`. */
+  readonly legacyOwner?: LegacyOwner;
   /** One or more secrets. The first signs new cookies. Cookies signed with the others stay valid. */
   readonly secrets: readonly [SessionSecret, ...SessionSecret[]];
   /** Returns 22 random characters of base64url. */
@@ -72,9 +74,8 @@ export function cookieKeys({ instance }: SessionAccess, cookie: SessionCookie): 
 export function linkedCookieKeys(
   context: SessionAccess,
   cookie: SessionCookie,
-  owner: LegacyOwner | undefined,
 ): SessionKeys | null {
-  const tenant = getLinkedTenant(cookie.tenant, owner);
+  const tenant = getLinkedTenant(cookie.tenant, context.legacyOwner);
   return tenant === null ? null : cookieKeys(context, { ...cookie, tenant });
 }
 

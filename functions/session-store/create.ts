@@ -26,7 +26,7 @@ import type { Lifetime } from "./record.ts";
 import { sendCreation } from "./redis/create-script.ts";
 import { hashUserId } from "./redis/keys.ts";
 import { removeAfterReply } from "./revoke.ts";
-import { type LegacyOwner, toStoredTenant, visibleTenants } from "./tenants.ts";
+import { toStoredTenant, visibleTenants } from "./tenants.ts";
 import { deriveInitialToken } from "./tokens.ts";
 
 /** Maximum time that a deployment takes to roll out a new signing secret to every Worker. */
@@ -80,14 +80,13 @@ export type CreateSessionResult =
 export async function createSession(
   context: SessionAccess,
   options: CreateSessionOptions,
-  legacyOwner?: LegacyOwner,
 ): Promise<CreateSessionResult> {
   const { userId, data, adopts = null } = options;
   const tenant = toStoredTenant(options.tenant);
   if (sizeBytes(data) > SESSION_BYTES_MAX) return { kind: "too_large" };
   if (data.length > FIELDS_MAX) return { kind: "too_many_fields" };
   const [newestSecret] = context.secrets;
-  const accessibleTenants = visibleTenants(options.tenant, legacyOwner);
+  const accessibleTenants = visibleTenants(options.tenant, context.legacyOwner);
   const adoptedCookie =
     adopts !== null && accessibleTenants.includes(adopts.tenant) ? adopts : null;
   const caller = toCallerOperation(options, adoptedCookie);
@@ -150,7 +149,7 @@ function toCallerOperation(
 
 /**
  * Distinguishes different requests that use the same idempotency key. The optional settings are left out when none is
- * set, so that the fingerprint matches that of earlier versions.
+ * set, so that the fingerprint matches the stored ones that lack them.
  */
 function fingerprint({ userId, device, data, ...options }: CreateSessionOptions): string {
   const { idleMs, absoluteMs, isGuest, adopts } = options;

@@ -10,7 +10,6 @@ import type { SessionCookie } from "./cookie.ts";
 import { cookieLifetimeMs } from "./record.ts";
 import { type ListedSession, sendList } from "./redis/list-script.ts";
 import { touchIfDue } from "./redis/touch.ts";
-import type { LegacyOwner } from "./tenants.ts";
 
 export interface Device extends Omit<ListedSession, "expiresAtMs"> {
   /** Whether this is the caller's own session. */
@@ -29,9 +28,8 @@ export type DeviceListResult =
 export async function listSessions(
   context: ReadAccess,
   cookie: SessionCookie,
-  legacyOwner?: LegacyOwner,
 ): Promise<DeviceListResult> {
-  const linked = linkedCookieKeys(context, cookie, legacyOwner);
+  const linked = linkedCookieKeys(context, cookie);
   const reply = await attemptRead(context.attempts, (timeoutMs) =>
     sendList(context, cookie, { linked, timeoutMs }),
   );

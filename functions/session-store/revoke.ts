@@ -24,7 +24,6 @@ import {
 import type { SessionCookie } from "./cookie.ts";
 import { sessionKeys } from "./redis/keys.ts";
 import { sendEnd, sendEndOthers } from "./redis/revoke-script.ts";
-import type { LegacyOwner } from "./tenants.ts";
 
 export type EndSessionResult =
   | { readonly kind: "ended" }
@@ -38,10 +37,9 @@ export async function endSession(
   context: SessionAccess,
   cookie: SessionCookie,
   publicId: string = cookie.publicId,
-  legacyOwner?: LegacyOwner,
 ): Promise<EndSessionResult> {
   const isOwn = publicId === cookie.publicId;
-  const linked = isOwn ? null : linkedCookieKeys(context, { ...cookie, publicId }, legacyOwner);
+  const linked = isOwn ? null : linkedCookieKeys(context, { ...cookie, publicId });
   const written = await attemptWrite("redis", context.attempts, (attempt) =>
     sendEnd(context, cookie, { publicId, linked, attempt }),
   );
@@ -67,9 +65,8 @@ export type EndOthersResult =
 export async function endOtherSessions(
   context: SessionAccess,
   cookie: SessionCookie,
-  legacyOwner?: LegacyOwner,
 ): Promise<EndOthersResult> {
-  const linked = linkedCookieKeys(context, cookie, legacyOwner);
+  const linked = linkedCookieKeys(context, cookie);
   const [newestSecret] = context.secrets;
   const freshToken = newToken(context);
   const operationId = workerOperationId(context.newId());

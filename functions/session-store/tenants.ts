@@ -2,7 +2,7 @@
  * @module
  * Maps a caller's tenant to the stored tenant, which is the one in cookies and Redis keys. They differ only for `app`.
  *
- * Earlier versions of `signIn` stored sessions without a tenant under `app`, where they cannot be distinguished from
+ * Sessions without a tenant used to be stored under `app`, where they cannot be distinguished from
  * those of a real tenant with that name. These legacy sessions stay valid for up to 400 days, and no new sessions are
  * stored under `app`.
  */

@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from "vitest";
-import { spyOnLog } from "../../local/testing/spy-on-log.ts";
 import { buildClient } from "./client.ts";
 import type { Fetch } from "./platform/abortable.ts";
 
@@ -12,15 +11,11 @@ describe("the option tenant", () => {
     return new Headers(fetch.mock.lastCall?.[1].headers).get("Kv-Tenant");
   }
 
-  it("is sent only if it is set, and warns of undefined", async () => {
-    const warn = spyOnLog("warn");
+  it("is sent only if it is set", async () => {
     expect([await headerOf({ tenant: "main" }), await headerOf({})]).toEqual(["main", null]);
-    expect(warn).not.toHaveBeenCalled();
-    expect(await headerOf({ tenant: undefined })).toBeNull();
-    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("`tenant: undefined`"));
   });
 
-  it.for([null, "", "no name", "app!", 7, () => "north"])("must not be %s", (tenant) => {
+  it.for([undefined, null, "", "no name", "app!", 7, () => "north"])("must not be %s", (tenant) => {
     expect(() => buildClient({ ...ADDRESS, tenant: tenant as never })).toThrow("tenant must be");
   });
 

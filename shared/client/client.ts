@@ -4,7 +4,6 @@
  */
 
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../kernel/name-rule.ts";
-import { warnOnce } from "../kernel/warnings.ts";
 import { call } from "./call/call.ts";
 import type { TypedCall } from "./call/call-types.ts";
 import { DEADLINE_MS } from "./limits.ts";
@@ -23,12 +22,12 @@ export interface ClientOptions {
   readonly key?: string | undefined;
   /**
    * The tenant to act in. Default: that of the API key. Any other needs a key that lists the scope `operator`, or calls
-   * fail with 403. An invalid name throws, and `undefined` logs a warning.
+   * fail with 403. An invalid name throws, and so does `undefined`.
    *
    * Routes that are mounted with `caller` or take a session cookie ignore it, as do services of the first two releases
    * (formats 1 and 4). Never add the header `Kv-Tenant` in `fetch` instead: tenants would share cached values.
    */
-  readonly tenant?: string | undefined;
+  readonly tenant?: string;
   /** How long a call may take, including retries. Default: 10 s. At most 50 s. If set, calls also wait out a known outage. */
   readonly deadlineMs?: number | undefined;
   /** For a service binding: `(url, init) => env.KV.fetch(url, init)`. Default: the global `fetch`. */
@@ -71,10 +70,11 @@ export function buildClient(
 function parseTenant(options: ClientOptions): { readonly tenant?: string } {
   const { tenant } = options;
   if (typeof tenant === "string" && PLAIN_NAME.test(tenant)) return { tenant };
-  if (tenant !== undefined)
-    throw new TypeError(`tenant ${PLAIN_NAME_RULE}. It is ${JSON.stringify(tenant)}.`);
-  if ("tenant" in options)
-    warnOnce("createClient got `tenant: undefined`, so it acts in the tenant of its API key.");
+  if ("tenant" in options) {
+    throw new TypeError(
+      `tenant ${PLAIN_NAME_RULE}. It is ${JSON.stringify(tenant)}. Omit the option to act in the tenant of the API key.`,
+    );
+  }
   return {};
 }
 

@@ -10,7 +10,7 @@ import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { stalledBody } from "../../http/test/stalled-body.ts";
 import { patterns } from "../../library/index.ts";
 import { rateLimit } from "../../rate-limiting/index.ts";
-import { session, signIn } from "../../session-store/index.ts";
+import { session, signInOrThrow } from "../../session-store/index.ts";
 import { monitoring } from "../index.ts";
 import type { Readiness } from "../readiness.ts";
 
@@ -367,7 +367,9 @@ describe("monitoring() in a custom Worker", () => {
       .get("/limited", rateLimit({ policies: [{ ...policy, onError: "closed" }] }), (c) =>
         c.text(""),
       )
-      .get("/sign-in", async (c) => c.text((await signIn(c, { userId: "ann" })).kind))
+      .get("/sign-in", session({ optional: true }), async (c) =>
+        c.text((await signInOrThrow(c, { userId: "ann" })).kind),
+      )
       .get("/my", session(), (c) => c.text(""));
     const own = envOf(`own${path.slice(1)}-${Object.keys(wrong)[0]?.length}`);
     const signedIn = await app.request("/sign-in", {}, own);

@@ -22,6 +22,7 @@ export function createContext(call: Pick<Call, "deps" | "requestHeaders">): Read
     cacheKey: config,
     secrets: getSigningSecrets(config),
     policy: SESSION_POLICY,
+    legacyOwner: getLegacyOwner(call),
     renew: call.requestHeaders && shouldRenew(call.requestHeaders),
   };
 }

@@ -35,7 +35,6 @@ import { updateSession } from "../update.ts";
 import {
   type Candidate,
   chooseCookie,
-  chooseReplaced,
   cookieContextFor,
   cookieHeaders,
   ofTenants,
@@ -56,7 +55,7 @@ import {
 } from "./endpoints.ts";
 import { entityTag, parseVersion } from "./entity-tag.ts";
 import { reject, SECRET_REMOVED } from "./problems.ts";
-import { createContext, getLegacyOwner } from "./request-context.ts";
+import { createContext } from "./request-context.ts";
 import { userSessionRoutes } from "./user-session-routes.ts";
 import { admittedCookies, checkOrigin, presentedCookies } from "./verify-cookie.ts";
 
@@ -71,9 +70,10 @@ export const sessionStoreRoutes = [
     const badOrigin = checkOrigin(call);
     if (adopt && badOrigin !== null) return badOrigin;
     // An API key must not affect another tenant's sessions.
-    const cookies = ofTenants(presentedCookies(call), visibleTenants(tenant, getLegacyOwner(call)));
+    const cookies = ofTenants(presentedCookies(call), visibleTenants(tenant, context.legacyOwner));
     // Without a trusted `Origin`, the cookie may be another user's, from the backend's cookie jar.
-    const replaces = badOrigin === null ? await chooseReplaced(context, cookies) : null;
+    const chosen = badOrigin === null ? await chooseCookie(context, cookies.candidates) : null;
+    const replaces = chosen?.cookie ?? null;
     const options = {
       ...body,
       tenant,
@@ -84,7 +84,7 @@ export const sessionStoreRoutes = [
       ...(adopt ? { adopts: replaces } : {}),
       idempotencyKey,
     };
-    const created = await createSession(context, options, getLegacyOwner(call));
+    const created = await createSession(context, options);
     if ("isReplay" in created && created.isReplay) call.setHeader("Idempotency-Replayed", "true");
     switch (created.kind) {
       case "created":
@@ -107,14 +107,14 @@ export const sessionStoreRoutes = [
   }),
   endpoint("GET /sessions", LIST, async (call) => {
     const { cookie } = await chosenCookie(call);
-    const result = await listSessions(createContext(call), cookie, getLegacyOwner(call));
+    const result = await listSessions(createContext(call), cookie);
     if (result.kind === "no_session") return noSession(result);
     sendCookie(call, result);
     return json({ sessions: result.devices.map(deviceReply) }, 200);
   }),
   endpoint("DELETE /sessions", END_OTHERS, async (call) => {
     const { cookie } = await chosenCookie(call);
-    const endResult = await endOtherSessions(createContext(call), cookie, getLegacyOwner(call));
+    const endResult = await endOtherSessions(createContext(call), cookie);
     if (endResult.kind === "no_session") return noSession(endResult);
     sendCookie(call, endResult);
     return json({ ended: endResult.ended }, 200);
@@ -123,7 +123,7 @@ export const sessionStoreRoutes = [
     const { publicId } = call.params;
     const { cookie } = await chosenCookie(call);
     if (publicId === cookie.publicId) return await signOut(call);
-    const ended = await endSession(createContext(call), cookie, publicId, getLegacyOwner(call));
+    const ended = await endSession(createContext(call), cookie, publicId);
     if (ended.kind === "no_session") return noSession(ended);
     return ended.kind === "left_behind" ? reject("no_session") : empty(204);
   }),

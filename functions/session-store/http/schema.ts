@@ -136,7 +136,7 @@ export const SkuParams = z.strictObject({ sku: ForeignId });
 export const SessionParams = z.strictObject({ publicId: Name });
 
 /**
- * Accepts more ids than the rule for new sessions, because earlier versions of `signIn` accepted any string, and those
+ * Accepts more ids than the rule for new sessions, because a stored session may have any string as its id, and those
  * sessions must be revocable.
  */
 const StoredUserId = z.string().meta({

@@ -8,7 +8,6 @@ import {
 import { SESSION_SECRETS, type SessionSecret } from "../../../shared/config/session-settings.ts";
 import { partNames } from "../../../shared/config/split-variables.ts";
 import { tracer } from "../../../shared/kernel/trace-hook.ts";
-import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { monitoringHook } from "../../http/hono/monitoring-hook.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { honoEnv } from "../../runtime/assert-env.ts";
@@ -19,7 +18,7 @@ import type { SessionAccess } from "../context.ts";
 import { SESSION_POLICY } from "../lifetime-policy.ts";
 import type { Exchange } from "./exchange.ts";
 
-/** Returns `SESSION_ORIGINS`, parsed once per isolate. As in the HTTP routes, a malformed list allows no origin. */
+/** Returns `SESSION_ORIGINS`, parsed once per isolate. */
 export const envOrigins: (env: WorkerEnv) => readonly string[] =
   /* @__PURE__ */ perEnv(readOrigins);
 
@@ -27,10 +26,11 @@ function readOrigins(env: WorkerEnv): readonly string[] {
   const parts = partNames("SESSION_ORIGINS").map((name): unknown => Reflect.get(env, name) ?? "");
   const origins = parseOrigins(parts.join(" "));
   if (parts.every((part) => typeof part === "string") && origins.every(isOrigin)) return origins;
-  warnOnce(
-    "SESSION_ORIGINS is ignored: it must be a string of origins like https://host, without *.",
+  throw logAndReturn(
+    new NotConfigured(
+      "SESSION_ORIGINS must be a string of origins like https://host, without *. Admit others with the options `origins` or `allowOrigin`.",
+    ),
   );
-  return [];
 }
 
 /** The longest time that a request waits for its session, unless the app sets `deadlineMs`. */
@@ -45,17 +45,8 @@ const BACKGROUND_DEADLINE_MS = 10_000;
 const DEADLINE_MS_MIN = 200;
 const DEADLINE_MS_MAX = 10_000;
 
-export function checkDeadline({
-  deadlineMs,
-  access,
-}: {
-  deadlineMs?: unknown;
-  access?: unknown;
-}): void {
+export function checkDeadline(deadlineMs: unknown): void {
   if (deadlineMs === undefined) return;
-  if (access !== undefined) {
-    throw new TypeError("`deadlineMs` has no effect with `access`, which sets its own deadline");
-  }
   if (
     typeof deadlineMs === "number" &&
     deadlineMs >= DEADLINE_MS_MIN &&

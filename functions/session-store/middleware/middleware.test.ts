@@ -20,11 +20,8 @@ describe("the deadline of session()", () => {
     expect(await (await app.request("/", {}, ENV)).json()).toBeGreaterThan(2_000);
   });
 
-  it("is rejected when it is out of range, or would have no effect", ({ expect }) => {
+  it("is rejected when it is out of range", ({ expect }) => {
     expect(() => session({ deadlineMs: 2 })).toThrow("must be a number from 200 to 10000, not 2");
-    expect(() =>
-      session({ deadlineMs: 500, access: (c) => contextFromEnv(honoExchange(c)) }),
-    ).toThrow("has no effect");
   });
 });
 

@@ -4,7 +4,8 @@
  */
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 
-type SessionEvent = "field" | "rotation" | "sign-in" | "sign-out";
+/** `rotating` comes before a rotation, so that a listener can prevent it by throwing. The others come afterwards. */
+type SessionEvent = "field" | "rotating" | "rotation" | "sign-in" | "sign-out";
 type Listener = (event: SessionEvent) => void;
 
 const listeners = /* @__PURE__ */ isolateWide(

@@ -112,6 +112,7 @@ end
 local set = {}
 local unset = {}
 local growth = { bytes = 0, ['d:'] = 0, ['c:'] = 0 }
+local is_cart_write = false
 for i = FIRST_CHANGE, #ARGV, 3 do
   local name, new = ARGV[i + 1], ARGV[i + 2]
   local old = session[name]
@@ -138,6 +139,7 @@ for i = FIRST_CHANGE, #ARGV, 3 do
   end
   growth.bytes = growth.bytes + size(new) - size(old)
   local kind = string.sub(name, 1, 2)
+  is_cart_write = is_cart_write or kind == 'c:'
   local order_field = 'o:' .. string.sub(name, 3)
   if kind == 'c:' and new and not old then
     session[order_field] = format_integer(session['m:version'] + 1)
@@ -152,7 +154,16 @@ end
 local bytes = session['m:bytes'] + growth.bytes
 local fields = session['m:fields'] + growth['d:']
 local skus = session['m:skus'] + growth['c:']
-if growth.bytes > 0 and bytes > bytes_max then
+-- Visitors fill their own carts, so a cart never takes the room of the server's fields, such as a count of attempts.
+local counted_bytes = bytes
+if growth.bytes > 0 and bytes > bytes_max and not is_cart_write and skus > 0 then
+  for name, value in pairs(read_hash(session_key)) do
+    if string.sub(name, 1, 2) == 'c:' then
+      counted_bytes = counted_bytes - (#name - 2 + #value)
+    end
+  end
+end
+if growth.bytes > 0 and counted_bytes > bytes_max then
   return finish('too_large', rejection_until_ms)
 end
 if growth['d:'] > 0 and fields > fields_max then

@@ -10,7 +10,7 @@ import { hasFaults, type TestAddress } from "../../../shared/testing/patient-red
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { encodeSignedCookie } from "../cookie.ts";
 import { type CreateSessionOptions, createSession } from "../create.ts";
-import { session, sessionStore, signIn, signInOrThrow } from "../index.ts";
+import { session, sessionStore, signInOrThrow } from "../index.ts";
 import { sessionKeys } from "../redis/keys.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, OLD_SECRET } from "./fixture.ts";
@@ -20,7 +20,6 @@ export const ORIGIN = "https://shop.test";
 export const FRONT_END = "https://app.shop.test";
 
 const app = new Hono()
-  .post("/sign-in", async (c) => c.text((await signIn(c, await c.req.json())).kind))
   .post(
     "/or-throw",
     (_, next) => next(),
@@ -29,7 +28,7 @@ const app = new Hono()
   .post("/behind-session", session({ optional: true, origins: [FRONT_END] }), async (c) =>
     c.text((await signInOrThrow(c, await c.req.json())).kind),
   )
-  .on(["GET", "POST"], "/me", session(), (c) => c.text(c.get("session").userId))
+  .on(["GET", "POST"], "/me", session({ guests: true }), (c) => c.text(c.get("session").userId))
   .route(
     "/session-store",
     sessionStore({
@@ -88,8 +87,10 @@ export function ownApp(redis: TestAddress, bindings: object = {}) {
     /** The cookie of a new session. */
     signedIn: async (body: object, cookie = "") =>
       (await send("POST /or-throw", { body, cookie })).cookie,
-    isOpen: async (cookie: string) => (await send("GET /me", { cookie })).status === 200,
-    /** The cookie of a session as earlier versions of `signIn` stored it: unchecked, and under the tenant `app`. */
+    /** Whether the cookie's session is open, in whichever tenant. */
+    isOpen: async (cookie: string) =>
+      (await send("GET /session-store/sessions", { cookie })).status === 200,
+    /** The cookie of a session that is stored unchecked, under the tenant `app`. */
     async legacy(
       user: Pick<CreateSessionOptions, "userId"> & Partial<CreateSessionOptions>,
     ): Promise<string> {

@@ -5,7 +5,7 @@ import { appRedis } from "../../runtime/main-redis.ts";
 
 /**
  * Gives all session calls with this `env` the longest deadline, unless `isUnderTest` says that timeouts matter. That
- * includes `signIn`, which has no option for it.
+ * includes `signInOrThrow`, which has no option for it.
  */
 export function withPatientSessions<Bindings extends WorkerEnv>(
   env: Bindings,

@@ -68,29 +68,8 @@ const LOW_LEVEL_TYPES = new Set(
     .flatMap((names) => names.match(/\w+/g) ?? []),
 );
 
-/** Low-level types of the middleware, which apps do not use. The page of the sessions lists their names. */
-export const NAMED_ONLY: readonly string[] = [
-  "CartLine",
-  "Change",
-  "CookieContext",
-  "CreateSessionOptions",
-  "CreateSessionResult",
-  "EndSessionResult",
-  "Fields",
-  "HashField",
-  "NewSession",
-  "NoSession",
-  "ParsedSignInOptions",
-  "RotateResult",
-  "RotationReason",
-  "Session",
-  "SessionCookie",
-  "UnknownSecret",
-];
-
 /** The exports without an entry. The only member of `RequestApi` is shown as `kv.request`. */
-export const isOmitted = (name: string): boolean =>
-  name === "RequestApi" || NAMED_ONLY.includes(name);
+export const isOmitted = (name: string): boolean => name === "RequestApi";
 
 const sourceOf = ({ sources }: DeclarationReflection) => sources?.[0]?.fileName ?? "";
 const isValue = (entry: DeclarationReflection) => !entry.kindOf([Kind.Interface, Kind.TypeAlias]);

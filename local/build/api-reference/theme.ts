@@ -13,17 +13,12 @@ import {
   type MarkdownThemeContext,
   ModuleRouter,
 } from "typedoc-plugin-markdown";
-import { NAMED_ONLY, PAGES } from "./pages.ts";
+import { PAGES } from "./pages.ts";
 
 const isField = (member: Reflection) =>
   member.kindOf(Kind.Property) && !member.parent?.kindOf(Kind.Module);
 const paragraphs = (...parts: readonly (string | undefined)[]) =>
   parts.filter(Boolean).join("\n\n");
-
-const LOW_LEVEL_SECTION = paragraphs(
-  "## Low-level types",
-  `\`edge-kv-patterns/session-store\` also exports these types, which its declarations refer to: ${NAMED_ONLY.map((name) => `\`${name}\``).join(", ")}.`,
-);
 
 /** Distinguishes exports that share a name. */
 function headingSuffix({ name, kind }: Reflection): string {
@@ -67,7 +62,6 @@ export class CompactTheme extends MarkdownTheme {
         )
         .replace(/^#{3,} (Throws|Deprecated)\n\n/gm, "**$1:** ")
         .replace(/`((?:docs|functions)\/[\w/-]+\.md)(#[\w-]+)?`/g, "[$1](../../$1$2)"),
-      page.model.name === "sessions" ? LOW_LEVEL_SECTION : undefined,
     );
   };
 

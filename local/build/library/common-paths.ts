@@ -30,7 +30,7 @@ const COMMON_PATHS: Readonly<Record<string, string>> = {
   "functions/rate-limiting":
     "blocked-cache check context exhausted-keys gcra http/caller http/middleware-response http/rate-limit-headers inline/ limiter middleware parse-definition redis/",
   "functions/session-store":
-    "context cookie http/csrf http/middleware-problems lifetime-policy middleware/current-session middleware/env- middleware/middleware middleware/request-session middleware/router-patch read.ts record redis/keys redis/touch tenants tokens",
+    "context cookie http/csrf http/middleware-problems lifetime-policy middleware/env- middleware/loaded-session middleware/middleware middleware/request-session read.ts record redis/keys redis/touch tenants tokens",
 };
 
 const PREFIXES = Object.entries(COMMON_PATHS).flatMap(([folder, prefixes]) =>

@@ -36,7 +36,8 @@ export async function runDev(cwd: string, moreArgs: readonly string[]) {
     .toBe(true);
   expect(output).toContain(`App        http://localhost:${port}\n`);
   const call = async (method: string, path: string) => {
-    const reply = await fetch(`http://localhost:${port}${path}`, { method });
+    const Origin = `http://localhost:${port}`;
+    const reply = await fetch(Origin + path, { method, headers: { Origin } });
     return { status: reply.status, body: await reply.text() };
   };
   const dataDir = join(cwd, ".edge-kv-patterns");

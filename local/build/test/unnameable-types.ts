@@ -14,8 +14,8 @@ import {
   type Symbol as TypeSymbol,
 } from "typescript/unstable/sync";
 
-/** Their members are private to the package: the Durable Objects' RPC, and two handles that apps only pass along. */
-const OPAQUE = /\/dist\/durable-objects\/|#(?:LimiterContext|SessionAccess)$/;
+/** Their members are private to the package: the Durable Objects' RPC, and a handle that apps only pass along. */
+const OPAQUE = /\/dist\/durable-objects\/|#LimiterContext$/;
 /** These take a store from the main entry point, so a project that passes one can name that entry's types too. */
 const TAKES_A_STORE = /adapters|session-store/;
 

@@ -284,7 +284,9 @@ export function testModule(ids: readonly PatternId[]): string {
   const requests = ids.map((id) => {
     const [method, path] = SAMPLE_REQUESTS[id].split(" ");
     const init = method === "GET" ? "" : `, { method: "${method}" }`;
-    return `  expect((await app.fetch("${path}"${init})).status).toBe(200);`;
+    // A sign-in needs the `Origin` that a visitor sends.
+    const client = id === "session-store" ? "app.visitor()" : "app";
+    return `  expect((await ${client}.fetch("${path}"${init})).status).toBe(200);`;
   });
   const tests = [
     `it("serves a request with each pattern", async () => {\n${requests.join("\n")}\n});`,

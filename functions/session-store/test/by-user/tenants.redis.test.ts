@@ -35,7 +35,7 @@ describe("the default tenant", () => {
   it("is main for the middleware as for the routes", async ({ expect }) => {
     const { send, signedIn, isOpen } = fixture();
     const phone = await send("POST /session-store/sessions", { body: { userId: "eve" } });
-    const laptop = await send("POST /sign-in", { body: { userId: "eve" } });
+    const laptop = await send("POST /or-throw", { body: { userId: "eve" } });
     expect((await send("GET /session-store/users", { tenant: "app" })).json.users).toEqual([]);
     expect((await send("DELETE /session-store/sessions", { cookie: laptop.cookie })).json).toEqual({
       ended: 1,
@@ -47,7 +47,7 @@ describe("the default tenant", () => {
   });
 });
 
-describe("sessions that earlier versions stored under app", () => {
+describe("sessions that are stored under app", () => {
   it("belong to main and app, whose new sessions stay apart", async ({ expect }) => {
     const { eve, seenByTenant, seenByCookie } = fixture();
     const cookies = await eve();

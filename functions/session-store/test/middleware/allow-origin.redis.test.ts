@@ -19,7 +19,7 @@ const adopting =
     return new Response("admitted");
   };
 
-/** In each of these, a guest signs in with `adopt`, which checks the origin again. */
+/** In each of these, a guest signs in with `adopt`. */
 const MIDDLEWARE = {
   session: (options: object, handler = adopting()) =>
     new Hono().all("*", session({ optional: true, ...options }), route(handler)),
@@ -75,13 +75,14 @@ describe.for(Object.entries(DOORS))("`allowOrigin` of %s", ([, door]) => {
     expect(calls).toEqual([]);
   });
 
-  it("admits nothing if it throws, or is no function", async () => {
+  it("admits nothing if it throws, is no function, or a wildcard replaces it", async () => {
     const failing = (options: object) => door(options).onError((_, c) => c.text("failed", 500));
     const allowOrigin = () => Promise.reject(new Error("lookup"));
     expect(await statusOf(failing({ allowOrigin }), PREVIEW)).toBe(500);
-    const warn = spyOnLog("warn");
-    expect(await statusOf(door({ allowOrigin: "*" }), PREVIEW)).toBe(403);
-    expect(warn.mock.calls.flat()).toEqual([expect.stringContaining("is not a function")]);
+    for (const options of [{ allowOrigin: "*" }, { origins: ["https://*.shop.test"] }]) {
+      const send = async () => await statusOf(failing(options), PREVIEW);
+      expect(await send().catch(({ name }) => name)).toBeOneOf([500, "TypeError"]);
+    }
   });
 });
 

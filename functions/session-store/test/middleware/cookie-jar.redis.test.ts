@@ -10,8 +10,8 @@ const app = new Hono()
   .post("/sign-in", session({ optional: true }), async (c) =>
     c.text((await signInOrThrow(c, await c.req.json())).kind),
   )
-  .get("/me", session(), (c) => c.json({ userId: c.get("session").userId }))
-  .delete("/me", session(), async (c) => c.text(await c.get("session").end()))
+  .get("/me", session({ guests: true }), (c) => c.json({ userId: c.get("session").userId }))
+  .delete("/me", session(), async (c) => c.json((await c.get("session").endOrThrow()) ?? null))
   .route("/api", sessionStore({ caller: () => ({ scopes: ["read", "write"] }) }));
 
 const DOORS = [
@@ -105,7 +105,7 @@ describe.for(DOORS)("a browser behind $door", (paths) => {
     expect([[...jar.keys()], await isValid(first)]).toEqual([[SHARED], false]);
   });
 
-  /** Ann signs in with the setting. A rollback then hides her cookie from Bob's sign-in, as earlier versions ignored it. */
+  /** Ann signs in with the setting. A rollback then hides her cookie from Bob's sign-in. */
   async function withBothUsers() {
     const browser = open();
     const { jar, setDomain, signIn } = browser;
@@ -140,7 +140,7 @@ describe.for(DOORS)("a browser behind $door", (paths) => {
     },
   );
 
-  it("is not signed in by the shared cookie after a rollback, and ends it with a sign-in", async ({
+  it("is not signed in by the shared cookie after a rollback, and keeps it through a sign-in", async ({
     expect,
   }) => {
     const { jar, setDomain, signIn, userAt, isValid } = open();
@@ -150,21 +150,7 @@ describe.for(DOORS)("a browser behind $door", (paths) => {
     expect(await userAt(WWW)).toBeUndefined();
     await signIn(WWW, { userId: "bob" });
     setDomain("shop.test");
-    expect(await isValid(jar.get(SHARED))).toBe(false);
-  });
-
-  it("signs out after a rollback, even if it has only the shared cookie", async ({ expect }) => {
-    const { setDomain, signIn, signOut, userAt } = open();
-    setDomain("shop.test");
-    await signIn(WWW, { userId: "ann" });
-    const seen = [];
-    for (const request of [userAt, signOut]) {
-      setDomain("");
-      await request(WWW);
-      setDomain("shop.test");
-      seen.push(await userAt(WWW));
-    }
-    expect(seen).toEqual(["ann", undefined]);
+    expect(await isValid(jar.get(SHARED))).toBe(true);
   });
 
   it.for([
@@ -185,6 +171,14 @@ describe.for(DOORS)("a browser behind $door", (paths) => {
     },
   );
 
+  it("is not signed in if the domain is malformed", async ({ expect }) => {
+    spyOnLog("error");
+    const { jar, setDomain, signIn } = open();
+    setDomain("https://shop.test");
+    const { status } = await signIn(WWW, { userId: "ann" });
+    expect([status >= 500, jar.size]).toEqual([true, 0]);
+  });
+
   it("keeps another app's cookie on a parent domain", async ({ expect }) => {
     const { jar, setDomain, signIn, signOut, userAt } = open();
     jar.set(SHARED, "__Secure-sid=of-another-app");
@@ -199,7 +193,7 @@ describe.for(DOORS)("a browser behind $door", (paths) => {
     expect,
   }) => {
     const warn = spyOnLog("warn");
-    for (const domain of ["hop.test", "https://shop.test", `${crypto.randomUUID()}.test`]) {
+    for (const domain of ["hop.test", `${crypto.randomUUID()}.test`]) {
       const { jar, setDomain, signIn } = open();
       setDomain(domain);
       await signIn(WWW, { userId: "ann" });
@@ -232,7 +226,7 @@ describe("a browser with a shared and a host-only cookie", () => {
     { reason: "login", adopted: false },
     { reason: "periodic", adopted: true },
   ])(
-    "replaces a session after a $reason rotation on another subdomain",
+    "replaces a session only if a $reason rotation on another subdomain has left its cookie valid",
     async ({ reason, adopted }, { expect }) => {
       const { signedIn, send, isOpen } = ownApp(inject("redis"));
       const own = await signedIn({ userId: "visitor", guest: true });
@@ -244,7 +238,7 @@ describe("a browser with a shared and a host-only cookie", () => {
         cookie: `${asShared(rotated.cookie)}; ${own}`,
         body: { userId: "bob", adopt: true },
       });
-      expect([created.json.adopted, await isOpen(rotated.cookie)]).toEqual([adopted, false]);
+      expect([created.json.adopted, await isOpen(rotated.cookie)]).toEqual([adopted, !adopted]);
     },
   );
 
@@ -255,53 +249,35 @@ describe("a browser with a shared and a host-only cookie", () => {
     expect([(await send("POST /me", sent)).status, await isOpen(cookie)]).toEqual([403, true]);
   });
 
-  const signInTo =
-    (tenant: string, data = {}) =>
-    (c: Context) =>
-      signInOrThrow(c, { userId: "clerk", tenant, data });
-  const tooLarge = { text: "x".repeat(17_000) };
+  const signIn = (c: Context, data = {}) => signInOrThrow(c, { userId: "clerk", data });
 
   it.for([
-    ["signs in to another tenant", true, signInTo("staff")],
-    ["signs in to its tenant", false, signInTo("main")],
+    ["does nothing", true, async () => null],
+    ["signs in", true, signIn],
+    ["fails to sign in", true, (c: Context) => signIn(c, { text: "x".repeat(17_000) })],
     [
-      "signs in to both",
-      false,
-      (c: Context) => signInTo("staff")(c).then(() => signInTo("main")(c)),
+      "signs in, and then fails",
+      true,
+      (c: Context) => signIn(c).then(() => Promise.reject("broken")),
     ],
     [
-      "signs in to another tenant, and then out",
+      "signs in, and then out",
       false,
-      (c: Context) => signInTo("staff")(c).then(() => c.get("session").end()),
+      (c: Context) => signIn(c).then(() => c.get("session").endOrThrow()),
     ],
-    ["fails to sign in to another tenant", false, signInTo("staff", tooLarge)],
-    ["throws past Hono", false, () => Promise.reject("broken")],
   ] as const)(
     "after a route that %s, has the shared one's session: %s",
     async ([, isSpared, route], { expect }) => {
       const { env, signedIn, isOpen } = ownApp(inject("redis"));
       const cookie = await signedIn({ userId: "ann" });
       const admin = new Hono().post("/", session({ optional: true }), async (c) =>
-        c.json(await route(c)),
+        c.json((await route(c)) ?? null),
       );
       const headers = { Origin: ORIGIN, Cookie: asShared(cookie) };
       await Promise.allSettled([admin.request(ORIGIN, { method: "POST", headers }, env)]);
       expect(await isOpen(cookie)).toBe(isSpared);
     },
   );
-
-  it("keeps the shared one's session when its own signs in to another tenant again", async ({
-    expect,
-  }) => {
-    const { signedIn, isOpen } = ownApp(inject("redis"));
-    const clerk = { userId: "clerk", tenant: "staff" };
-    const shared = await signedIn({ userId: "ann" });
-    const first = await signedIn(clerk);
-    const second = await signedIn(clerk, `${asShared(shared)}; ${first}`);
-    expect([await isOpen(shared), await isOpen(first)]).toEqual([true, false]);
-    await signedIn({ ...clerk, data: tooLarge }, `${asShared(shared)}; ${second}`);
-    expect([await isOpen(shared), await isOpen(second)]).toEqual([false, true]);
-  });
 
   it("ends the shared one's session over HTTP, even if it has no other", async ({ expect }) => {
     const { signedIn, send, isOpen } = ownApp(inject("redis"));

@@ -82,7 +82,9 @@ describe("withSession with a cookie store", () => {
     const { status, headers } = await hook(async (visitor) => {
       await signIn(visitor);
       visitor.session?.set("theme", "dark");
-      const response = await hook(async ({ session }) => Response.json(await session?.end()));
+      const response = await hook(async ({ session }) =>
+        Response.json((await session?.endOrThrow()) ?? null),
+      );
       expect(visitor.session).toBeUndefined();
       return response;
     });
@@ -111,9 +113,10 @@ describe("withSession with a cookie store", () => {
 
 describe("withVisitor", () => {
   it.for([
-    [REDIRECT, "dark"],
-    [new Error("broken"), undefined],
-  ])("rethrows %o, and leaves the field %s", async ([thrown, theme], { expect }) => {
+    [REDIRECT, "ann", "dark"],
+    [{ digest: "NEXT_HTTP_ERROR_FALLBACK;403" }, "ann", "dark"],
+    [new Error("broken"), undefined, undefined],
+  ])("rethrows %o, and leaves the user %s", async ([thrown, userId, theme], { expect }) => {
     const { visit } = newRequest({ Origin: ORIGIN });
     const action = visit(async (visitor) => {
       await signIn(visitor);
@@ -122,7 +125,7 @@ describe("withVisitor", () => {
     });
     await expect(action).rejects.toBe(thrown);
     expect(await visit(({ session }) => [session?.userId, session?.get("theme")])).toEqual([
-      "ann",
+      userId,
       theme,
     ]);
   });

@@ -52,7 +52,7 @@ async function bundleShop(): Promise<string> {
       .route("/", signIn)
       .route("/", payment)
       .route("/reference", app)
-      .use(session({ optional: true }))
+      .use(session({ optional: true, guests: true }))
       .route("/", cart)
       .on("GET", ["/", "/orders"], (c) => {
         const { isGuest, userId = "nobody", cart } = c.get("session") ?? {};

@@ -1,9 +1,8 @@
 import { type Context, Hono } from "hono";
-import { beforeEach, describe, inject, it, vi } from "vitest";
+import { beforeEach, describe, inject, it } from "vitest";
 import { ignoreStalls } from "../../../../local/testing/faults/ignore-stalls.ts";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
-import { type CurrentSession, session, signIn, signInOrThrow } from "../../index.ts";
-import { createFixture } from "../fixture.ts";
+import { type CurrentSession, session, signInOrThrow } from "../../index.ts";
 import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
 
 beforeEach(() => ignoreStalls({ aheadMs: 30_000 }));
@@ -30,12 +29,12 @@ describe("a rejected sign-in", () => {
   ] as const;
 
   for (const [code, status, options] of REJECTED) {
-    it(`is ${status} ${code} with signInOrThrow, and logged by signIn`, async ({ expect }) => {
+    it(`is ${status} ${code}`, async ({ expect }) => {
       const { send, signedIn } = ownApp(redis);
       const sent = {
         body: { userId: "ann", ...options },
         cookie: await signedIn({ userId: "bob" }),
-        origin: EVIL,
+        origin: code === "bad_origin" ? EVIL : ORIGIN,
       };
       expect(await send("POST /or-throw", sent)).toMatchObject({
         status,
@@ -43,12 +42,6 @@ describe("a rejected sign-in", () => {
         cookie: "",
       });
       expect(log).toEqual([]);
-      expect(await send("POST /sign-in", sent)).toMatchObject({
-        status: 200,
-        text: code,
-        cookie: "",
-      });
-      expect(log).toEqual([expect.stringContaining(`signIn() failed and returned "${code}"`)]);
     });
   }
 });
@@ -101,47 +94,13 @@ describe("a failure of Redis", () => {
       );
     },
   );
-
-  it("during a renewal is only logged", async ({ expect }) => {
-    const { env, signedIn } = ownApp(redis);
-    const headers = { Cookie: await signedIn({ userId: "ann" }) };
-    const warn = spyOnLog("warn");
-    const access = createFixture(redis, { instance: env.INSTANCE }).request();
-    const failing = createFixture({ ...redis, token: "wrong" }).request();
-    const renewals: Promise<unknown>[] = [];
-    const middleware = session({
-      access: () => ({
-        ...access,
-        // A longer idle timeout makes the renewal due.
-        policy: { ...access.policy, idleMs: 2 * access.policy.idleMs },
-        afterReply: (work) => void renewals.push(work(failing)),
-      }),
-    });
-    const app = new Hono().get("/", middleware, (c) => c.text("done"));
-    expect((await app.request(ORIGIN, { headers })).status).toBe(200);
-    await Promise.all(renewals);
-    expect(warn).toHaveBeenCalledWith(
-      expect.stringContaining("after the response failed (redis: "),
-    );
-  });
 });
 
 describe("signInOrThrow in a route without middleware", () => {
-  it("throws in an app's unbundled tests as it does in its bundle", async ({ expect }) => {
+  it("throws", async ({ expect }) => {
     const app = new Hono().get("/", async (c) => c.json(await signInOrThrow(c, { userId: "ann" })));
     expect((await app.request(ORIGIN, {}, ownApp(redis).env)).status).toBe(500);
     expect(log).toEqual([expect.stringContaining("needs a middleware")]);
-  });
-
-  it("throws when a second copy of the package has patched Hono too", async ({ expect }) => {
-    vi.resetModules();
-    const copy = await import("../../index.ts");
-    expect(copy.signInOrThrow).not.toBe(signInOrThrow);
-    for (const signInAs of [signInOrThrow, copy.signInOrThrow]) {
-      const app = new Hono().get("/", async (c) => c.json(await signInAs(c, { userId: "ann" })));
-      expect((await app.request(ORIGIN, {}, ownApp(redis).env)).status).toBe(500);
-    }
-    expect(log).toEqual(Array(2).fill(expect.stringContaining("needs a middleware")));
   });
 });
 
@@ -159,27 +118,25 @@ describe("a front end on another origin", () => {
 
   it("adopts if SESSION_ORIGINS or the session() in front lists it", async ({ expect }) => {
     const listed = { SESSION_ORIGINS: "https://other.test", SESSION_ORIGINS_2: FRONT_END };
-    for (const route of ["POST /sign-in", "POST /or-throw"]) {
-      expect(await adoption(route, FRONT_END, listed)).toBe(7);
-      expect(await adoption(route, EVIL, listed)).toBe("rejected");
-      expect(await adoption(route, FRONT_END, {})).toBe("rejected");
-    }
+    expect(await adoption("POST /or-throw", FRONT_END, listed)).toBe(7);
+    expect(await adoption("POST /or-throw", EVIL, listed)).toBe("rejected");
+    expect(await adoption("POST /or-throw", FRONT_END, {})).toBe("rejected");
     expect(await adoption("POST /behind-session", FRONT_END, {})).toBe(7);
     expect(await adoption("POST /behind-session", EVIL, { SESSION_ORIGINS: EVIL })).toBe(
       "rejected",
     );
   });
 
-  it("passes session() if SESSION_ORIGINS lists it and is well-formed", async ({ expect }) => {
+  it("signs in if SESSION_ORIGINS lists it and is well-formed", async ({ expect }) => {
     for (const [SESSION_ORIGINS, status] of [
       [FRONT_END, 200],
-      [`${FRONT_END} *`, 403],
+      [`${FRONT_END} *`, 503],
     ] as const) {
-      const { send, signedIn } = ownApp(redis, { SESSION_ORIGINS });
-      const cookie = await signedIn({ userId: "ann" });
-      expect((await send("POST /me", { cookie, origin: FRONT_END })).status).toBe(status);
+      const { send } = ownApp(redis, { SESSION_ORIGINS });
+      const sent = { body: { userId: "ann" }, origin: FRONT_END };
+      expect((await send("POST /or-throw", sent)).status).toBe(status);
     }
-    expect(log).toEqual([expect.stringContaining("SESSION_ORIGINS is ignored")]);
+    expect(log).toContainEqual(expect.stringContaining("SESSION_ORIGINS must be"));
   });
 });
 
@@ -210,37 +167,10 @@ describe("the options of a sign-in", () => {
       ];
       expect(doors, JSON.stringify(options)).toEqual([expected, expected]);
     }
-    for (const route of ["POST /sign-in", "POST /or-throw"]) {
-      expect(await send(route, { body: { userId: ".." } })).toMatchObject({
-        status: 400,
-        json: { code: "bad_name" },
-      });
-    }
-  });
-
-  it("are checked for an app with its own stores, too", async ({ expect }) => {
-    const access = createFixture(redis).request();
-    const params = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
-    for (const [options, message] of [
-      [{ data: [['a"b', "1"]] }, "the field name"],
-      [{ data: [["a", "{"]] }, "must be JSON"],
-      [{ idempotencyKey: "a b" }, "The idempotency key must"],
-      [{ tenant: undefined }, 'the tenant "undefined"'],
-    ] as const) {
-      await expect(signIn({} as never, access, { ...params, ...options } as never)).rejects.toThrow(
-        message,
-      );
-    }
-  });
-
-  it("keep signIn working with a long device, which it shortens", async ({ expect }) => {
-    const { send } = ownApp(redis);
-    const { cookie } = await send("POST /sign-in", {
-      body: { userId: "ann", device: `a\n${"📱".repeat(200)}` },
+    expect(await send("POST /or-throw", { body: { userId: ".." } })).toMatchObject({
+      status: 400,
+      json: { code: "bad_name" },
     });
-    const { sessions } = (await send("GET /session-store/sessions", { cookie })).json;
-    expect(sessions).toMatchObject([{ device: `a ${"📱".repeat(126)}` }]);
-    expect(log).toEqual([expect.stringContaining("shortened")]);
   });
 });
 
@@ -262,23 +192,21 @@ describe("the session of a request", () => {
     expect(await overtaken((current) => current.rotateOrThrow("login"))).toBe(401);
   });
 
-  it("logs the failures that end, rotate and save return", async ({ expect }) => {
-    expect(await overtaken((current) => current.end())).toBe("left_behind");
-    expect(await overtaken((current) => current.rotate("login"))).toBe("no_session");
+  it("logs the failure that save returns", async ({ expect }) => {
     const save = (current: CurrentSession) => {
       current.set("n", 1);
       return current.save();
     };
     expect(await overtaken(save)).toBe("no_session");
-    expect(log.map((line) => line.split(" ")[1])).toEqual(["end()", "rotate()", "save()"]);
+    expect(log.map((line) => line.split(" ")[1])).toEqual(["save()"]);
   });
 
   it("rejects a misspelled reason for a rotation", async ({ expect }) => {
-    expect(await overtaken((current) => current.rotate("Login" as never))).toBe(500);
+    expect(await overtaken((current) => current.rotateOrThrow("Login" as never))).toBe(500);
     expect(log).toEqual([expect.stringContaining('must be "login" or "periodic"')]);
   });
 
-  it("is rotated and ended by the throwing forms", async ({ expect }) => {
+  it("is rotated and ended", async ({ expect }) => {
     const { isOpen, env } = ownApp(redis);
     const app = new Hono()
       .get("/new", session({ optional: true }), async (c) => {
@@ -292,10 +220,12 @@ describe("the session of a request", () => {
           current?.cart.items,
         ]);
       })
-      .get("/rotate", session(), async (c) =>
+      .get("/rotate", session({ guests: true }), async (c) =>
         c.json((await c.get("session").rotateOrThrow("login")) ?? null),
       )
-      .get("/end", session(), async (c) => c.json((await c.get("session").endOrThrow()) ?? null));
+      .get("/end", session({ guests: true }), async (c) =>
+        c.json((await c.get("session").endOrThrow()) ?? null),
+      );
     const get = async (path: string, Cookie = "") =>
       await app.request(ORIGIN + path, { headers: { Cookie } }, env);
     const cookieOf = ({ headers }: Response) => headers.getSetCookie()[0]?.split(";")[0] ?? "";

@@ -1,4 +1,4 @@
-import { type Context, Hono } from "hono";
+import { Hono } from "hono";
 import { beforeEach, describe, inject, it } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { session, signInOrThrow, type Visitor, withSession } from "../../index.ts";
@@ -21,10 +21,10 @@ describe.for([
   ["withSession", withSession],
   ["session()", inHono],
 ] as const)("while a response of %s streams", ([, serve]) => {
-  /** Makes the change when the body is read. Returns the flash message that the next request finds. */
-  async function stream(change: (visitor: Visitor) => unknown, isSignedIn = true) {
+  /** Makes the change when the body is read. Returns a function that reads the flash message in another request. */
+  async function stream(change: (visitor: Visitor) => unknown) {
     const { env, signedIn } = ownApp(inject("redis"));
-    const Cookie = isSignedIn ? await signedIn({ userId: "ann", data: { flash: "Saved" } }) : "";
+    const Cookie = await signedIn({ userId: "ann", data: { flash: "Saved" } });
     const request = new Request(ORIGIN, { headers: { Cookie } });
     const response = await serve(request, env, (visitor) => {
       const pull = async (controller: ReadableStreamDefaultController) => {
@@ -34,43 +34,37 @@ describe.for([
       return new Response(new ReadableStream({ pull }, { highWaterMark: 0 }));
     });
     await response.text();
-    return (
-      await serve(request, env, (next) => Response.json(next.session?.get("flash") ?? null))
-    ).json();
+    const read = (next: Visitor) => Response.json(next.session?.get("flash") ?? null);
+    return async () => (await serve(request, env, read)).json();
   }
 
-  it("lost changes are logged once", async ({ expect }) => {
-    const flash = await stream((visitor) => {
-      visitor.session?.unset("flash");
-      visitor.session?.set("theme", "dark");
+  it("changes are saved, in order", async ({ expect }) => {
+    const flash = await stream(async ({ session }) => {
+      for (const text of ["first", "second", "last"]) {
+        session?.set("flash", text);
+        await Promise.resolve();
+      }
     });
-    expect([flash, log]).toEqual(["Saved", [expect.stringContaining("session.save()")]]);
+    await expect.poll(flash).toBe("last");
+    expect(log).toEqual([]);
   });
 
-  it("save() stores a change, and nothing is logged", async ({ expect }) => {
+  it("save() waits for a change that is being saved already", async ({ expect }) => {
+    let failure: unknown;
+    await stream(async ({ session }) => {
+      session?.set("flash", "x".repeat(17_000));
+      await new Promise(setImmediate);
+      failure = await session?.save();
+    });
+    expect(failure).toBe("too_large");
+  });
+
+  it("a rotation or sign-in throws, and changes nothing", async ({ expect }) => {
     const flash = await stream(async (visitor) => {
-      visitor.session?.unset("flash");
-      await visitor.session?.save();
+      const message = "before the response starts";
+      await expect(visitor.session?.rotateOrThrow("login")).rejects.toThrow(message);
+      await expect(visitor.signInOrThrow({ userId: "bob" })).rejects.toThrow(message);
     });
-    expect([flash, log]).toEqual([null, []]);
+    expect(await flash()).toBe("Saved");
   });
-
-  it("the lost cookie of a rotation or sign-in is logged", async ({ expect }) => {
-    await stream((visitor) => visitor.session?.rotateOrThrow("login"));
-    await stream((visitor) => visitor.signInOrThrow({ userId: "bob" }), false);
-    expect(log).toEqual(Array(2).fill(expect.stringContaining("does not get the new cookie")));
-  });
-});
-
-it("a change that an outer session() will save is not logged", async ({ expect }) => {
-  const app = new Hono()
-    .use(session({ optional: true }), async (c: Context, next) => {
-      await next();
-      c.get("session").set("theme", "dark");
-    })
-    .get("/", session({ optional: true }), async (c) =>
-      c.json(await signInOrThrow(c, { userId: "ann" })),
-    );
-  const { status } = await app.request(ORIGIN, {}, ownApp(inject("redis")).env);
-  expect([status, log]).toEqual([200, []]);
 });

@@ -1,12 +1,14 @@
 import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
 import { createTap } from "../../../../local/testing/faults/redis-interceptor.ts";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { withStoreClock } from "../../../../local/testing/stores/store-clock.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
-import { type SessionVariables, session, signIn } from "../../index.ts";
-import { CurrentSession } from "../../middleware/current-session.ts";
+import type { SessionVariables } from "../../index.ts";
+import { LoadedSession } from "../../middleware/loaded-session.ts";
 import { createCalls, nextCookie } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
+import { passOn, sessionAt, signInAt } from "./at-fixture.ts";
 
 const ORIGIN = "https://shop.test";
 const tap = createTap(() => createFixture(inject("redis")).inspect());
@@ -16,13 +18,12 @@ const { signIn: newSession, read, end, rotate, opened } = createCalls(fixture);
 /** An app that uses only the middleware. */
 function shop(at: Fixture = fixture) {
   const app = new Hono<{ Variables: SessionVariables }>();
-  app.post("/sign-in", async (c) => {
+  app.post("/sign-in", passOn, async (c) => {
     const { userId } = await c.req.json<{ userId: string }>();
-    const options = { tenant: "shop", userId, data: [], device: null, idempotencyKey: null };
-    const { kind } = await signIn(c, at.request(), options);
+    const { kind } = await signInAt(c, at, { userId });
     return c.text(kind);
   });
-  app.use("/my/*", session({ access: () => at.request(), origins: ["https://app.shop.test"] }));
+  app.use("/my/*", sessionAt(at, { origins: ["https://app.shop.test"] }));
   app.get("/my/page", (c) =>
     c.json({ user: c.get("session").userId, n: c.get("session").get("n") }),
   );
@@ -45,13 +46,13 @@ function shop(at: Fixture = fixture) {
   });
   app.post("/my/login", async (c) => {
     c.get("session").set("n", "before");
-    await c.get("session").rotate("login");
+    await c.get("session").rotateOrThrow("login");
     c.get("session").unset("none");
     return c.text("in");
   });
   app.post("/my/out", async (c) => {
     c.get("session").set("n", "lost");
-    await c.get("session").end();
+    await c.get("session").endOrThrow();
     return c.text("out");
   });
   app.onError((_, c) => c.text("broken", 500));
@@ -158,7 +159,7 @@ describe("the session middleware", () => {
     const { text } = await visitor();
     const own = new Hono<{ Variables: SessionVariables }>();
     const onNoSession = () => new Response("nobody", { headers: { Vary: "Accept" } });
-    own.use(session({ access: () => fixture.request(), onNoSession }));
+    own.use(sessionAt(fixture, { onNoSession }));
     own.get("/", () => new Response("private"));
     own.get("/own", (c) => c.text("own", 200, { "Cache-Control": "private", Vary: "Cookie" }));
     const headersOf = async (path: string, headers: Record<string, string> = {}) => {
@@ -174,18 +175,11 @@ describe("the session middleware", () => {
   it("keeps its own responses out of caches, whatever the route has set", async ({ expect }) => {
     const { text } = await visitor();
     const own = new Hono<{ Variables: SessionVariables }>();
-    own.get("/in", async (c) => {
-      const options = {
-        tenant: "shop",
-        userId: "ann",
-        data: [],
-        device: null,
-        idempotencyKey: null,
-      };
-      await signIn(c, fixture.request(), options);
+    own.get("/in", passOn, async (c) => {
+      await signInAt(c, fixture, { userId: "ann" });
       return c.text("in");
     });
-    own.use(session({ access: () => fixture.request() }));
+    own.use(sessionAt(fixture));
     own.get("/", (c) => {
       c.get("session").set("large", "x".repeat(16_384));
       c.header("Cache-Control", "public, max-age=60");
@@ -228,7 +222,7 @@ describe("the session middleware", () => {
 
   it("lets the app handle requests without a session", async ({ expect }) => {
     const own = new Hono<{ Variables: SessionVariables }>();
-    own.use(session({ access: () => fixture.request(), onNoSession: (c) => c.redirect("/in") }));
+    own.use(sessionAt(fixture, { onNoSession: (c) => c.redirect("/in") }));
     own.get("/", (c) => c.text("in"));
     expect((await own.request(`${ORIGIN}/`)).headers.get("Location")).toBe("/in");
   });
@@ -237,7 +231,7 @@ describe("the session middleware", () => {
     const cookie = await newSession();
     const found = await read(cookie);
     if (found.kind !== "session") throw new Error("ended");
-    const current = new CurrentSession(() => fixture.request(), opened(cookie), found);
+    const current = new LoadedSession(() => fixture.request(), opened(cookie), found);
     for (const name of ["", ".", "..", "a b", "a/b", "x".repeat(129)]) {
       expect(() => current.set(name, 1), name).toThrow(TypeError);
     }
@@ -246,28 +240,39 @@ describe("the session middleware", () => {
   });
 
   it("creates no session whose cookie could not be parsed", async ({ expect }) => {
-    const own = new Hono().get("/:tenant", async (c) => {
+    const own = new Hono().get("/:tenant", passOn, async (c) => {
       const { tenant } = c.req.param();
-      const options = { tenant, userId: "ann", data: [], device: null, idempotencyKey: null };
-      return c.text((await signIn(c, fixture.request(), options)).kind);
+      return c.text((await signInAt(c, fixture, { tenant, userId: "ann" })).kind);
     });
     own.onError((error, c) => c.text(error.name, 500));
     const textOf = async (path: string) => (await own.request(ORIGIN + path)).text();
     expect([await textOf("/shop"), await textOf("/a%3B%20b")]).toEqual(["created", "TypeError"]);
   });
 
-  it("ignores store failures in work after the response", async ({ expect }) => {
-    let [aheadMs, isDead] = [0, false];
+  it("only logs store failures in work after the response", async ({ expect }) => {
+    let [aheadMs, scriptsLeft] = [0, 2];
     const world = createFixture(inject("redis"), {
-      wrap: (port) => (isDead ? { ...port, script: failing } : withStoreClock(port, () => aheadMs)),
+      // Only the sign-in and the read reach the store.
+      wrap(port) {
+        const timed = withStoreClock(port, () => aheadMs);
+        return {
+          ...timed,
+          script: (...call) => (scriptsLeft-- > 0 ? timed.script(...call) : failing()),
+        };
+      },
     });
     const cookie = await createCalls(world).signIn();
     aheadMs = 16 * 60_000;
     world.setAhead(aheadMs);
     const headers = { Cookie: `__Host-sid=${cookie}` };
-    expect((await shop(world).request(`${ORIGIN}/my/page`, { headers })).status).toBe(200);
-    isDead = true;
-    expect(await world.settled()).toBe(1);
+    const later: Promise<unknown>[] = [];
+    const ctx = { waitUntil: later.push.bind(later), passThroughOnException() {}, props: {} };
+    const warn = spyOnLog("warn");
+    expect((await shop(world).request(`${ORIGIN}/my/page`, { headers }, {}, ctx)).status).toBe(200);
+    expect(await Promise.all(later)).toHaveLength(1);
+    expect(warn).toHaveBeenCalledWith(
+      expect.stringContaining("after the response failed (redis: "),
+    );
   });
 
   it("responds with 503, not 401, if the store is unavailable", async ({ expect }) => {

@@ -2,21 +2,20 @@ import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
 import { stoppedTime } from "../../../../local/testing/faults/stopped-time.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
-import { type SessionVariables, session, signIn } from "../../index.ts";
-import { createFixture, NEW_SECRET } from "../fixture.ts";
+import type { SessionVariables } from "../../index.ts";
+import { createFixture } from "../fixture.ts";
+import { passOn, sessionAt, signInAt } from "./at-fixture.ts";
 
 const ORIGIN = "https://shop.test";
 const fixture = createFixture(inject("redis"));
-const access = () => fixture.request();
-const options = { tenant: "shop", data: [], device: null, idempotencyKey: null };
 
 /** Every route has a session: a visitor without one gets a guest session. */
 const app = new Hono<{ Variables: SessionVariables }>()
   .use(
-    session({
-      access,
+    sessionAt(fixture, {
+      guests: true,
       async onNoSession(c, next) {
-        await signIn(c, access(), { ...options, userId: crypto.randomUUID(), isGuest: true });
+        await signInAt(c, fixture, { userId: crypto.randomUUID(), guest: true });
         await next();
       },
     }),
@@ -32,24 +31,24 @@ const app = new Hono<{ Variables: SessionVariables }>()
   .post("/sign-in/:userId", async (c) => {
     const mine = c.get("session");
     if (c.req.query("cart")) mine.set("cart", c.req.query("cart"));
-    await signIn(c, access(), { ...options, userId: c.req.param("userId"), adopt: true });
+    await signInAt(c, fixture, { userId: c.req.param("userId"), adopt: true });
     mine.set("greeted", true);
     return Response.json({ userId: mine.userId, cart: mine.get("cart") });
   })
   .post("/switch/:userId", async (c) => {
-    await c.get("session").end();
-    await signIn(c, access(), { ...options, userId: c.req.param("userId") });
+    await c.get("session").endOrThrow();
+    await signInAt(c, fixture, { userId: c.req.param("userId") });
     return c.redirect("/who", 303);
   })
   .post("/leave", async (c) => {
-    await signIn(c, access(), { ...options, userId: "nobody" });
-    await c.get("session").end();
+    await signInAt(c, fixture, { userId: "nobody" });
+    await c.get("session").endOrThrow();
     return c.text("left");
   })
-  .use("/inner/*", session({ access }))
+  .use("/inner/*", sessionAt(fixture))
   .post("/inner/:n", async (c) => {
     c.get("session").set("cart", c.req.param("n"));
-    await c.get("session").rotate("login");
+    await c.get("session").rotateOrThrow("login");
     return c.text("stored");
   });
 
@@ -104,56 +103,31 @@ describe("a request that creates another session", () => {
     expect(await call("GET", "/who")).toMatchObject({ text: '{"user":"ann","cart":"7"}' });
   });
 
-  it("opens nothing that is behind a middleware with other stores", async ({ expect }) => {
-    const staff = fixture.newIsolate({ instance: `staff-${crypto.randomUUID()}` });
-    const otherKeys = fixture.newIsolate({ secrets: [NEW_SECRET] });
-    const own = new Hono<{ Variables: SessionVariables }>().post("/sign-in", async (c) => {
-      await signIn(c, access(), { ...options, userId: "ann" });
-      return c.text("in");
-    });
-    own.use("/late/*", async (c, next) => {
-      await signIn(c, access(), { ...options, userId: "ann" });
-      await next();
-    });
-    own.use(session({ access }), async (c, next) => {
-      await next();
-      c.get("session").set("last", c.req.path);
-    });
-    for (const [path, { request }] of [
-      ["/staff", staff],
-      ["/late/staff", staff],
-      ["/late/keys", otherKeys],
-    ] as const) {
-      own.get(path, session({ access: () => request() }), (c) => c.text(c.get("session").userId));
-    }
-    own.get("/last", (c) => c.text(String(c.get("session").get("last"))));
-    const call = browser(own);
-    await call("POST", "/sign-in");
-    expect(await call("GET", "/staff")).toMatchObject({ status: 401 });
-    expect(await call("GET", "/last")).toMatchObject({ status: 200, text: "/staff" });
-    expect(await call("GET", "/late/staff")).toMatchObject({ status: 401 });
-    expect(await call("GET", "/late/keys")).toMatchObject({ status: 401 });
-  });
-
   it("finds the session that an earlier middleware has created", async ({ expect }) => {
     const own = new Hono<{ Variables: SessionVariables }>();
     own.use(async (c, next) => {
-      await signIn(c, access(), { ...options, userId: "ann" });
+      await signInAt(c, fixture, { userId: "ann" });
       await next();
     });
-    own.use(session({ access })).get("/", (c) => c.text(c.get("session").userId));
+    own.use(sessionAt(fixture)).get("/", (c) => c.text(c.get("session").userId));
     expect(await browser(own)("GET", "/")).toMatchObject({ status: 200, text: "ann", cookies: 1 });
   });
 
   it("accepts origins in their common spellings, but no substring of one", async ({ expect }) => {
     const unset = [undefined as never, "https://www.shop.example"];
     for (const origins of [["https://WWW.shop.example/"], unset, unset[1] as never]) {
-      const own = new Hono<{ Variables: SessionVariables }>().post("/sign-in", async (c) => {
-        await signIn(c, access(), { ...options, userId: "ann" });
-        return c.text("in");
-      });
-      own.post("/", session({ access, origins }), (c) => c.text(c.get("session").userId));
-      const Cookie = (await own.request(`${ORIGIN}/sign-in`, { method: "POST" })).headers
+      const own = new Hono<{ Variables: SessionVariables }>().post(
+        "/sign-in",
+        passOn,
+        async (c) => {
+          await signInAt(c, fixture, { userId: "ann" });
+          return c.text("in");
+        },
+      );
+      own.post("/", sessionAt(fixture, { origins }), (c) => c.text(c.get("session").userId));
+      const Cookie = (
+        await own.request(`${ORIGIN}/sign-in`, { method: "POST", headers: { Origin: ORIGIN } })
+      ).headers
         .getSetCookie()
         .join();
       const from = async (Origin: string) =>
@@ -170,8 +144,8 @@ describe("a request that creates another session", () => {
       ...stoppedTime(),
       wrap: (port) => ({ ...port, script }),
     });
-    const own = new Hono<{ Variables: SessionVariables }>().post("/", async (c) => {
-      await signIn(c, silent.request(), { ...options, userId: "ann" });
+    const own = new Hono<{ Variables: SessionVariables }>().post("/", passOn, async (c) => {
+      await signInAt(c, silent, { userId: "ann" });
       return c.text("in");
     });
     const reply = await browser(own)("POST", "/");

@@ -6,18 +6,12 @@ import { type Context, Hono, type MiddlewareHandler } from "hono";
 import { setCookie } from "hono/cookie";
 import { HTTPException } from "hono/http-exception";
 import { logger } from "hono/logger";
-import { methodNotAllowed } from "hono/method-not-allowed";
-import { Hono as Quick } from "hono/quick";
-import { LinearRouter } from "hono/router/linear-router";
-import { RegExpRouter } from "hono/router/reg-exp-router";
-import { TrieRouter } from "hono/router/trie-router";
-import { Hono as Tiny } from "hono/tiny";
 import { describe, it } from "vitest";
-import { type SessionVariables, session, signIn } from "../../index.ts";
+import type { SessionVariables } from "../../index.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
+import { sessionAt, signInAt } from "./at-fixture.ts";
 
 const ORIGIN = "https://shop.test";
-const OPTIONS = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
 
 /** Has its own cookies, and cache headers that would expose the session to other users. */
 function ofLibrary(): Response {
@@ -52,15 +46,11 @@ const REPLIES: readonly [
 ];
 
 /** The middleware in front of the route, with the cookie that it sets. */
-function surroundings(
-  fixture: Fixture,
-): readonly [string, MiddlewareHandler | null, ...string[]][] {
-  const isOpen: MiddlewareHandler = session({
-    access: () => fixture.request(),
+function surroundings(fixture: Fixture): readonly [string, MiddlewareHandler, ...string[]][] {
+  const isOpen: MiddlewareHandler = sessionAt(fixture, {
     onNoSession: (_, next) => next(),
   });
   return [
-    ["nothing", null],
     ["a logger", logger(() => {})],
     [
       "a cookie that was set before",
@@ -89,16 +79,16 @@ export function describeOwnResponse(
 ): void {
   const fixture = createFixture(database);
 
-  describe(`signIn in a route that returns a Response of its own, in ${runtime}`, () => {
+  describe(`a sign-in in a route that returns a Response of its own, in ${runtime}`, () => {
     for (const [around, middleware, ...set] of surroundings(fixture)) {
       it(`sends all cookies behind ${around}`, async ({ expect }) => {
         const seen = new Map<string, unknown>();
         const requested = new Map<string, unknown>();
         for (const [what, make, status, ...own] of REPLIES) {
           const app = new Hono<{ Variables: Partial<SessionVariables> }>();
-          if (middleware !== null) app.use(middleware);
+          app.use(middleware);
           app.post("/", async (c) => {
-            await signIn(c, fixture.request(), OPTIONS);
+            await signInAt(c, fixture, { userId: "ann" });
             return make(c);
           });
           app.onError((error, c) =>
@@ -112,30 +102,5 @@ export function describeOwnResponse(
         expect(seen).toEqual(requested);
       });
     }
-
-    it("sends the cookie whatever router the app has", async ({ expect }) => {
-      const apps = {
-        tiny: new Tiny(),
-        quick: new Quick(),
-        linear: new Hono({ router: new LinearRouter() }),
-        regExp: new Hono({ router: new RegExpRouter() }),
-        trie: new Hono({ router: new TrieRouter() }),
-      };
-      for (const [index, app] of Object.entries(apps)) {
-        app.post("/sign-in/:user", async (c) => {
-          await signIn(c, fixture.request(), { ...OPTIONS, userId: c.req.param("user") });
-          return Response.json({ ok: true });
-        });
-        const reply = await app.request(`${ORIGIN}/sign-in/ann`, { method: "POST" });
-        expect(reply.headers.get("Set-Cookie"), index).toContain("__Host-sid=");
-      }
-    });
-
-    it("leaves alone what a middleware keeps in a router of its own", async ({ expect }) => {
-      const app = new Hono();
-      app.use(methodNotAllowed({ app })).post("/sign-in", (c) => c.text("in"));
-      const reply = await app.request("/sign-in");
-      expect([reply.status, reply.headers.get("Allow")]).toEqual([405, "POST"]);
-    });
   });
 }

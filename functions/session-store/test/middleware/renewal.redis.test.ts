@@ -1,7 +1,5 @@
 import { type Context, Hono } from "hono";
 import { describe, expect, inject, it } from "vitest";
-import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
-import { isolateWide } from "../../../../shared/kernel/isolate-wide.ts";
 import { withLongDeadline } from "../../../http/test/long-deadline.ts";
 import { cookieKeys } from "../../context.ts";
 import { session, sessionStore, withSession, withVisitor } from "../../index.ts";
@@ -40,17 +38,30 @@ const app = new Hono()
     (c: Context, next) => session(optionsOf(c, "inner"))(c, next),
     (c) => c.text(""),
   )
+  .get(
+    "/session/copied",
+    (c, next) => {
+      c.req.raw = new Request(c.req.raw);
+      return next();
+    },
+    (c: Context, next) => session(optionsOf(c, "inner"))(c, next),
+    (c) => c.text(""),
+  )
   .get("/session/with-session", inner)
   .get("/session/with-visitor", (c) => visit(c, optionsOf(c, "inner")))
   .get("/field", session(), (c) => c.json(c.get("session").set("theme", "dark") ?? null))
   .get("/cart", session(), async (c) => c.json(await c.get("session").cart.add("pen")))
-  .get("/rotate", session(), async (c) => c.text(await c.get("session").rotate("periodic")))
+  .get("/rotate", session(), async (c) =>
+    c.json((await c.get("session").rotateOrThrow("periodic")) ?? null),
+  )
   .route(
     "/mounted",
     sessionStore({ caller: () => ({ tenant: "main", scopes: ["read", "write"] }) }),
-  );
+  )
+  .onError((error, c) => c.text(error.message, 500));
 
 const NESTED = [
+  "/session/copied",
   "/session/nested",
   "/session/with-session",
   "/session/with-visitor",
@@ -102,16 +113,9 @@ async function poll(tab: Awaited<ReturnType<typeof openTab>>, path: string, cook
   return statuses;
 }
 
-function spyOnWarnings() {
-  isolateWide("warnings@1", () => new Set()).clear();
-  return spyOnLog("warn");
-}
-
 describe("the option renew", () => {
   it.for(READS)("lets a session that only polls %s end on time", async (path) => {
-    const warn = spyOnWarnings();
     expect(await poll(await openTab(), `${path}?renew=false`)).toEqual([200, 200, 200, 401]);
-    expect(warn).not.toHaveBeenCalled();
   });
 
   it.for([...READS, "/components", "/in-turn", "/field?renew=false", "/cart?renew=false"])(
@@ -143,22 +147,15 @@ describe("the option renew", () => {
     expect(await poll(tab, "/mounted/sessions?renew=false", both)).toEqual([200, 200, 200, 401]);
   });
 
-  it.for(NESTED)("follows the outer middleware of %s, and warns once", async (path) => {
-    const warn = spyOnWarnings();
+  it.for(NESTED)("throws in %s if the outer middleware has decided otherwise", async (path) => {
     const tab = await openTab();
-    await tab.wait(20);
-    await tab.get(`${path}?inner=false`);
-    await expect.poll(tab.minutesLeft).toBe(30);
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining("`renew` is ignored"));
-    expect(await poll(await openTab(), `${path}?renew=false&inner=true`)).toEqual([
-      200, 200, 200, 401,
-    ]);
-    expect(warn).toHaveBeenCalledOnce();
+    for (const query of ["inner=false", "renew=false&inner=true"])
+      expect(await (await tab.get(`${path}?${query}`)).text()).toContain("cannot apply");
+    expect((await tab.get(`${path}?renew=false&inner=false`)).status).toBe(200);
   });
 
-  it("warns of a value that is not a boolean", async () => {
-    const warn = spyOnWarnings();
-    await (await openTab()).get("/session?renew=0");
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining("must be true or false"));
+  it("must be a boolean", async () => {
+    const response = await (await openTab()).get("/session?renew=0");
+    expect(await response.text()).toContain("must be true or false");
   });
 });

@@ -7,17 +7,16 @@ import { describe, inject, it } from "vitest";
 import { createTap } from "../../../../local/testing/faults/redis-interceptor.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
-import { session, signIn } from "../../index.ts";
 import { SKUS_MAX } from "../../lifetime-policy.ts";
 import type { CurrentSession } from "../../middleware/current-session.ts";
 import { createCalls, nextCookie } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
+import { sessionAt, signInAt } from "./at-fixture.ts";
 
 const ORIGIN = "https://shop.test";
 const tap = createTap(() => fixture.inspect());
 const fixture: Fixture = createFixture(inject("redis"), { wrap: tap.wrap });
 const { signIn: newSession, read, end, rotate, update } = createCalls(fixture);
-const options = { tenant: "test", data: [], device: null, idempotencyKey: null };
 
 const headersOf = (cookie: string) => ({ Origin: ORIGIN, Cookie: `__Host-sid=${cookie}` });
 const cookieOf = ({ headers }: Response) =>
@@ -26,7 +25,7 @@ const cookieOf = ({ headers }: Response) =>
 /** Sends a request to a route that does `work`, and responds with its result. */
 async function route(cookie: string, work: (current: CurrentSession) => unknown, at = fixture) {
   const app = new Hono()
-    .use(session({ access: () => at.request() }))
+    .use(sessionAt(at))
     .post("/", async (c) => Response.json((await work(c.get("session"))) ?? null));
   const reply = await app.request(ORIGIN, { method: "POST", headers: headersOf(cookie) });
   return { status: reply.status, body: await reply.json(), cookie: cookieOf(reply) };
@@ -50,8 +49,8 @@ const dead = fixture.newIsolate({
 describe("an optional session", () => {
   const greeter = (at: Fixture) =>
     new Hono()
-      .use(session({ access: () => at.request(), optional: true }))
-      .get("/my", session({ access: () => at.request() }), (c) => c.text("mine"))
+      .use(sessionAt(at, { optional: true }))
+      .get("/my", sessionAt(at), (c) => c.text("mine"))
       .all("/", (c) => c.text(c.get("session")?.userId ?? "visitor"));
   const greeting = async (cookie: string, at = fixture) => {
     const reply = await greeter(at).request(ORIGIN, { headers: headersOf(cookie) });
@@ -76,15 +75,6 @@ describe("an optional session", () => {
     expect((await greeter(fixture).request(`${ORIGIN}/my`)).status).toBe(401);
     const foreign = { method: "POST", headers: { Origin: "https://other.test" } };
     expect((await greeter(fixture).request(ORIGIN, foreign)).status).toBe(403);
-  });
-
-  it("is not the session of a middleware with other stores", async ({ expect }) => {
-    const staff = fixture.newIsolate({ instance: `staff-${crypto.randomUUID()}` });
-    const app = new Hono()
-      .use(session({ access: () => fixture.request() }))
-      .route("/", greeter(staff));
-    const reply = await app.request(ORIGIN, { headers: headersOf(await newSession()) });
-    expect(await reply.text()).toBe("visitor");
   });
 });
 
@@ -223,18 +213,17 @@ describe("the cart of a route", () => {
 
   it("goes from a guest to the user who signs in", async ({ expect }) => {
     const app = new Hono()
-      .use(session({ access: () => fixture.request(), optional: true }))
+      .use(sessionAt(fixture, { optional: true, guests: true }))
       .post("/cart", async (c) => {
-        await signIn(c, fixture.request(), {
-          ...options,
+        await signInAt(c, fixture, {
           userId: crypto.randomUUID(),
-          isGuest: true,
+          guest: true,
         });
         return c.json((await c.get("session")?.cart.add("pen")) ?? null);
       })
       .post("/sign-in/:userId", async (c) => {
         const cart = c.get("session")?.cart;
-        await signIn(c, fixture.request(), { ...options, ...c.req.param(), adopt: true });
+        await signInAt(c, fixture, { ...c.req.param(), adopt: true });
         return c.json([cart?.items, await cart?.add("cup")]);
       });
     const post = (path: string, cookie = "") =>

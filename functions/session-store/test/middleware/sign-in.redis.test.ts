@@ -1,30 +1,33 @@
 import { Hono } from "hono";
+import { HTTPException } from "hono/http-exception";
 import { describe, inject, it } from "vitest";
-import { type SessionVariables, session, signIn } from "../../index.ts";
+import { type SessionVariables, session } from "../../index.ts";
 import { createFixture } from "../fixture.ts";
+import { passOn, sessionAt, signInAt } from "./at-fixture.ts";
 
 const ORIGIN = "https://shop.test";
 const DAY_MS = 86_400_000;
 const fixture = createFixture(inject("redis"));
 
-const options = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
+const options = { userId: "ann" };
 
 const app = new Hono<{ Variables: SessionVariables }>()
+  .use(passOn)
   .post("/stay/:days", async (c) => {
     const lifeMs = Number(c.req.param("days")) * DAY_MS;
     const life = { idleMs: lifeMs, absoluteMs: lifeMs };
-    return c.text((await signIn(c, fixture.request(), { ...options, ...life })).kind);
+    return c.text((await signInAt(c, fixture, { ...options, ...life })).kind);
   })
   .on(["GET", "POST"], "/adopt/:userId", async (c) => {
     const adoption = { adopt: true, origins: ["https://app.shop.test"] };
     const { userId } = c.req.param();
-    return c.text((await signIn(c, fixture.request(), { ...options, userId, ...adoption })).kind);
+    return c.text((await signInAt(c, fixture, { ...options, userId, ...adoption })).kind);
   })
   .post("/visit", async (c) => {
-    const visitor = { ...options, userId: crypto.randomUUID(), isGuest: true };
-    return c.text((await signIn(c, fixture.request(), visitor)).kind);
+    const visitor = { ...options, userId: crypto.randomUUID(), guest: true };
+    return c.text((await signInAt(c, fixture, visitor)).kind);
   })
-  .use("/my/*", session({ access: () => fixture.request() }))
+  .use("/my/*", sessionAt(fixture, { guests: true }))
   .post("/my/n/:n", (c) => {
     c.get("session").set("n", c.req.param("n"));
     return c.text("stored");
@@ -33,8 +36,10 @@ const app = new Hono<{ Variables: SessionVariables }>()
     const { userId, isGuest } = c.get("session");
     return c.json({ userId, isGuest, n: c.get("session").get("n") });
   })
-  .post("/my/rotate", async (c) => c.text(await c.get("session").rotate("login")));
-app.onError((error, c) => c.text(error.message, 500));
+  .post("/my/rotate", async (c) => c.json((await c.get("session").rotateOrThrow("login")) ?? null));
+app.onError((error, c) =>
+  c.text(error instanceof HTTPException ? `${error.status}` : error.message, 500),
+);
 
 const post = (path: string, cookie = "", origin = ORIGIN) =>
   app.request(ORIGIN + path, { method: "POST", headers: { Origin: origin, Cookie: cookie } });
@@ -48,7 +53,7 @@ async function visitor(): Promise<string> {
   return cookie;
 }
 
-describe("signIn", () => {
+describe("a sign-in", () => {
   it("creates a session and a cookie with the lifetime that the app sets", async ({ expect }) => {
     const [begun = ""] = (await post("/stay/30")).headers.getSetCookie();
     expect(begun).toContain("; Max-Age=2592000;");
@@ -61,15 +66,13 @@ describe("signIn", () => {
 
   it("rejects an invalid user id from a JavaScript caller", async ({ expect }) => {
     for (const userId of [undefined, null, 7, ""] as never[]) {
-      const own = new Hono().get("/", async (c) =>
-        c.text((await signIn(c, fixture.request(), { ...options, userId })).kind),
+      const own = new Hono().get("/", passOn, async (c) =>
+        c.text((await signInAt(c, fixture, { ...options, userId })).kind),
       );
       own.onError((error, c) => c.text(error.message, 500));
       const reported = await (await own.request(ORIGIN)).text();
       expect(reported).toBe(`\`userId\` must be a non-empty string, not ${JSON.stringify(userId)}`);
     }
-    const lost = signIn({} as never, fixture.request(), { ...options, tenant: null as never });
-    await expect(lost).rejects.toThrow('the tenant "null" must be');
     expect(() => session({ onNoSession: "/sign-in" as never })).toThrow("must be a function");
   });
 
@@ -92,12 +95,15 @@ describe("signIn", () => {
     }
   });
 
+  it("rejects another site's form behind any middleware", async ({ expect }) => {
+    const rejected = await post("/stay/1", "", "https://other.test");
+    expect([await rejected.text(), cookieOf(rejected)]).toEqual(["403", ""]);
+  });
+
   it("does not give the session of a guest to a page of another origin", async ({ expect }) => {
     const guest = await visitor();
     const rejected = await post("/adopt/mallory", guest, "https://evil.test");
-    expect([await rejected.text(), cookieOf(rejected)]).toEqual(["bad_origin", ""]);
-    const provided = await post("/adopt/ann", "", "https://id.test");
-    expect(await provided.text()).toBe("created");
+    expect([await rejected.text(), cookieOf(rejected)]).toEqual(["403", ""]);
     expect((await get("/my/page", guest)).status).toBe(200);
   });
 });

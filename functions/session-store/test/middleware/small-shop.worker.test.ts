@@ -3,7 +3,7 @@ import { Hono } from "hono";
 import { beforeEach, describe, it } from "vitest";
 import { ignoreStalls } from "../../../../local/testing/faults/ignore-stalls.ts";
 import { inOtherIsolate } from "../../../../shared/testing/other-isolate.ts";
-import { session, signIn } from "../../index.ts";
+import { session, signInOrThrow } from "../../index.ts";
 import { withPatientSessions } from "../patient-sessions.ts";
 
 beforeEach(() => ignoreStalls());
@@ -11,12 +11,12 @@ beforeEach(() => ignoreStalls());
 const CONTEXT = { waitUntil() {}, passThroughOnException() {}, props: {} };
 
 const shop = new Hono()
-  .post("/sign-in/:userId", async (c) => {
+  .post("/sign-in/:userId", session({ optional: true }), async (c) => {
     const userId = c.req.param("userId");
-    await signIn(c, { userId, guest: userId.startsWith("guest"), adopt: true });
+    await signInOrThrow(c, { userId, guest: userId.startsWith("guest"), adopt: true });
     return c.json(null);
   })
-  .post("/cart/:sku/:quantity", session(), async (c) => {
+  .post("/cart/:sku/:quantity", session({ guests: true }), async (c) => {
     const { cart } = c.get("session");
     await cart.add(c.req.param("sku"), Number(c.req.param("quantity")));
     return c.json(cart.skus);

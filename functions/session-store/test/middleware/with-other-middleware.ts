@@ -13,9 +13,10 @@ import { stream } from "hono/streaming";
 import { describe, it } from "vitest";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
-import { type SessionVariables, session, signIn } from "../../index.ts";
+import type { SessionVariables } from "../../index.ts";
 import { SESSION_BYTES_MAX } from "../../lifetime-policy.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
+import { sessionAt, signInAt } from "./at-fixture.ts";
 
 const PAGE = "https://www.shop.example";
 const API = "https://api.shop.example";
@@ -52,11 +53,10 @@ const seen = { isCancelled: false };
 const shop = new Hono<ShopEnv>();
 shop.use(requestId(), cors({ origin: PAGE, credentials: true }), secureHeaders(), compress());
 shop.post("/sign-in", async (c) => {
-  const options = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
-  await signIn(c, fixture.request(), options);
+  await signInAt(c, fixture, { userId: "ann", origins: [PAGE] });
   return Response.redirect(`${API}/my/page`, 303);
 });
-shop.use("/my/*", session<ShopEnv>({ access: () => fixture.request(), origins: [PAGE] }), etag());
+shop.use("/my/*", (c, next) => sessionAt(fixture, { origins: [PAGE] })(c, next), etag());
 shop.get("/my/page", (c) => c.json({ n: c.get("session").get("n") ?? null }));
 shop.get("/my/own", () => new Response("own", { headers: { Vary: "Accept" } }));
 shop.get("/my/elsewhere", () => Response.redirect(PAGE));
@@ -80,7 +80,9 @@ shop.post("/my/n/:n", (c) => {
   c.get("session").set("n", c.req.param("n"));
   return c.text("stored");
 });
-shop.post("/my/rotate", async (c) => c.text(await c.get("session").rotate("periodic")));
+shop.post("/my/rotate", async (c) =>
+  c.json((await c.get("session").rotateOrThrow("periodic")) ?? null),
+);
 shop.post("/my/broken", () => {
   throw new Error("broken");
 });

@@ -1,8 +1,9 @@
 import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
-import { type SessionVariables, session } from "../../middleware/middleware.ts";
+import type { SessionVariables } from "../../index.ts";
 import { createCalls } from "../calls.ts";
 import { createFixture } from "../fixture.ts";
+import { sessionAt } from "./at-fixture.ts";
 import { describeWithOtherMiddleware } from "./with-other-middleware.ts";
 
 describeWithOtherMiddleware("workerd", inject("redis"));
@@ -11,7 +12,7 @@ describe("a WebSocket behind the session middleware", () => {
   it("is opened", async ({ expect }) => {
     const fixture = createFixture(inject("redis"));
     const app = new Hono<{ Variables: SessionVariables }>();
-    app.use(session({ access: () => fixture.request() }));
+    app.use(sessionAt(fixture));
     app.get("/", (c) => {
       const { 0: client, 1: server } = new WebSocketPair();
       server.accept();

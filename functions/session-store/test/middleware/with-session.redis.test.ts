@@ -59,7 +59,7 @@ describe("withSession", () => {
     await signIn();
     const first = cookie();
     expect([await read(), await hono.isOpen(first)]).toEqual([["ann", "dark"], true]);
-    await send(async ({ session }) => Response.json(await session?.end()));
+    await send(async ({ session }) => Response.json((await session?.endOrThrow()) ?? null));
     expect([cookie(), await hono.isOpen(first)]).toEqual(["__Host-sid=", false]);
   });
 
@@ -75,43 +75,13 @@ describe("withSession", () => {
     expect(await read()).toEqual(["ann", "dark"]);
   });
 
-  it.for([
-    ["JSON", 307, "{}"],
-    ["a form", 303, new URLSearchParams()],
-    ["a multipart form", 303, new FormData()],
-  ] as const)(
-    "signs in with %s, and sends the redirect of Next.js as %i",
-    async ([, status, body], { expect }) => {
-      const { env, isOpen } = open().hono;
-      const request = new Request(ORIGIN, { method: "POST", headers: { Origin: ORIGIN }, body });
-      const response = await withSession(request, env, signInThen(throwing(NEXT_REDIRECT)));
-      expect([response.status, response.headers.get("Location")]).toEqual([
-        status,
-        "/%E5%BA%97;a=1/home",
-      ]);
-      expect(await isOpen(response.headers.get("Set-Cookie") ?? "")).toBe(true);
+  it.for([NEXT_REDIRECT, VINEXT_REDIRECT, { digest: "NEXT_HTTP_ERROR_FALLBACK;404" }])(
+    "turns $digest into an error that names withVisitor",
+    async (thrown, { expect }) => {
+      for (const handler of [throwing(thrown), signInThen(throwing(thrown))])
+        await expect(open().send(handler)).rejects.toThrow("use withVisitor instead");
     },
   );
-
-  it.for([
-    ["NEXT_REDIRECT;;%2Fa%3Fb%3D%2526", 307],
-    ["NEXT_REDIRECT;push;%2Fa%3Fb%3D%2526", 307],
-    ["NEXT_REDIRECT;replace;%2Fa%3Fb%3D%2526;308", 308],
-    ["NEXT_REDIRECT;replace;/a?b=%26;308;", 308],
-  ] as const)(
-    "signs in, and decodes only vinext's URL: %s",
-    async ([digest, status], { expect }) => {
-      const { send, read } = open();
-      const response = await send(signInThen(throwing({ digest })));
-      expect([response.status, response.headers.get("Location")]).toEqual([status, "/a?b=%26"]);
-      expect(await read()).toContain("ann");
-    },
-  );
-
-  it("rethrows a redirect whose URL cannot be decoded", async ({ expect }) => {
-    const error = { digest: "NEXT_REDIRECT;;%" };
-    await expect(open().send(throwing(error))).rejects.toBe(error);
-  });
 
   it("keeps the handler's cookies, and leaves a shared response unchanged", async ({ expect }) => {
     const own = { "Set-Cookie": "lang=de", "Cache-Control": "public, max-age=60" };
@@ -122,8 +92,8 @@ describe("withSession", () => {
     expect([...shared.headers]).toEqual([...new Headers(own)]);
   });
 
-  it.for([REDIRECT, NEXT_REDIRECT, VINEXT_REDIRECT])(
-    "saves, and rethrows a redirect that needs no cookie",
+  it.for([REDIRECT, { status: 403, body: { message: "Wrong code" } }])(
+    "saves, and rethrows a $status that needs no cookie",
     async (redirect, { expect }) => {
       const { send, read, signIn } = open();
       await signIn();
@@ -132,72 +102,18 @@ describe("withSession", () => {
     },
   );
 
-  describe("with a guard that redirects", () => {
-    type Step = (visitor: Visitor) => unknown;
-    const signInAgain: Step = (visitor) => visitor.signInOrThrow({ userId: "bob" });
-    const signOut: Step = ({ session }) => session?.endOrThrow();
-    const rotate: Step = ({ session }) => session?.rotateOrThrow("periodic");
-    const overfill: Step = ({ session }) => session?.set("returnTo", "x".repeat(17_000));
-    const guard =
-      (steps: Step[], redirect: unknown = NEXT_REDIRECT): Handler =>
-      async (visitor) => {
-        for (const step of steps) await step(visitor);
-        throw redirect;
-      };
-
-    it.for<[string, Step[]]>([
-      ["a sign-out", [signOut]],
-      ["a sign-in and a sign-out", [signInAgain, signOut]],
-      ["a rotation and a sign-out", [rotate, signOut]],
-    ])("stops a Next.js page after %s", async ([, steps], { expect }) => {
-      const { send, read, signIn } = open();
-      await signIn();
-      await expect(send(guard(steps))).rejects.toBe(NEXT_REDIRECT);
-      expect(await read()).toEqual([null, null]);
+  it("responds with a redirect that must carry a cookie", async ({ expect }) => {
+    const { hono, send, signIn, cookie } = open();
+    await signIn();
+    const request = new Request(ORIGIN, { headers: { Cookie: cookie() } });
+    const env = withPatientSessions({ ...hono.env, SESSION_COOKIE_DOMAIN: "shop.test" });
+    const moved = await withSession(request, env, throwing(REDIRECT));
+    expect(moved.headers.get("Set-Cookie")).toMatch(/^__Secure-sid=/);
+    const { headers } = await send(async ({ session }) => {
+      await session?.endOrThrow();
+      throw REDIRECT;
     });
-
-    it("stops a Next.js page after a failed save, which it logs", async ({ expect }) => {
-      const log = spyOnLog("error");
-      const { send, signIn } = open();
-      await signIn();
-      await expect(send(guard([overfill]))).rejects.toBe(NEXT_REDIRECT);
-      expect(log).toHaveBeenCalledWith(expect.stringContaining("too_large"));
-    });
-
-    it("stops a Next.js page if another request ends the rotated session", async ({ expect }) => {
-      spyOnLog("error");
-      const { send, signIn } = open();
-      await signIn();
-      const steps = [
-        rotate,
-        () => send(guard([signOut], REDIRECT)),
-        changeThen(() => new Response()),
-      ];
-      await expect(send(guard(steps))).rejects.toBe(NEXT_REDIRECT);
-    });
-
-    it("stops a Next.js page while the cookie moves to a domain", async ({ expect }) => {
-      const { hono, signIn, cookie } = open();
-      await signIn();
-      const request = new Request(ORIGIN, { headers: { Cookie: cookie() } });
-      const env = withPatientSessions({ ...hono.env, SESSION_COOKIE_DOMAIN: "shop.test" });
-      await expect(withSession(request, env, guard([]))).rejects.toBe(NEXT_REDIRECT);
-      const { headers } = await withSession(request, env, guard([], REDIRECT));
-      expect(headers.get("Set-Cookie")).toMatch(/^__Secure-sid=/);
-    });
-
-    it.for([
-      ["a rotation in Next.js", guard([rotate]), "ann"],
-      ["a sign-out and a sign-in in Next.js", guard([signOut, signInAgain]), "bob"],
-      ["a sign-out in SvelteKit", guard([signOut], REDIRECT), null],
-    ] as const)("responds with the cookie of %s", async ([, handler, userId], { expect }) => {
-      const { send, read, signIn, cookie } = open();
-      await signIn();
-      const before = cookie();
-      expect((await send(handler)).headers.get("Location")).toMatch(/\/home$/);
-      expect(cookie()).not.toBe(before);
-      expect(await read()).toHaveProperty("0", userId);
-    });
+    expect([headers.get("Location"), cookie()]).toEqual(["/home", "__Host-sid="]);
   });
 
   it("has no session between a sign-out and the next sign-in", async ({ expect }) => {
@@ -237,7 +153,13 @@ describe("withSession", () => {
 
   it("logs a cookie that an error keeps from being sent", async ({ expect }) => {
     const log = spyOnLog("error");
-    await expect(open().send(signInThen(throwing(new Error("broken"))))).rejects.toThrow("broken");
+    const { send, signIn } = open();
+    await signIn();
+    const rotating: Handler = async ({ session }) => {
+      await session?.rotateOrThrow("login");
+      throw new Error("broken");
+    };
+    await expect(send(rotating)).rejects.toThrow("broken");
     expect(log).toHaveBeenCalledWith(expect.stringContaining("cookie was not sent"));
   });
 

@@ -11,7 +11,7 @@ import { leaderboard } from "edge-kv-patterns/leaderboard";
 import { lineStreams } from "edge-kv-patterns/line-streams";
 import { quorumConsistency } from "edge-kv-patterns/quorum-consistency";
 import { rateLimit, rateLimiting } from "edge-kv-patterns/rate-limiting";
-import { session, sessionStore, signIn } from "edge-kv-patterns/session-store";
+import { session, sessionStore, signInOrThrow } from "edge-kv-patterns/session-store";
 import { shardingReplica } from "edge-kv-patterns/sharding-replica";
 import { Hono } from "hono";
 
@@ -39,8 +39,11 @@ const app = new Hono()
     }),
   )
   .get("/api/hello", (c) => c.text("hello"))
-  .post("/sign-in/:user", async (c) => {
-    const { kind } = await signIn(c, { userId: c.req.param("user"), data: { theme: "light" } });
+  .post("/sign-in/:user", session({ optional: true }), async (c) => {
+    const { kind } = await signInOrThrow(c, {
+      userId: c.req.param("user"),
+      data: { theme: "light" },
+    });
     return c.text(kind);
   })
   .use("/my/*", session())

@@ -5,7 +5,7 @@
  */
 import { leaderboard } from "edge-kv-patterns/leaderboard";
 import { rateLimit } from "edge-kv-patterns/rate-limiting";
-import { type SessionVariables, session, signIn } from "edge-kv-patterns/session-store";
+import { type SessionVariables, session, signInOrThrow } from "edge-kv-patterns/session-store";
 import { type Context, Hono } from "hono";
 
 interface AppEnv {
@@ -39,7 +39,7 @@ const app = new Hono<AppEnv>()
   .post("/my/:id", tokens, async (c) => {
     await tokens.settle(c, costOf(c.get("plan")));
     await tokens.reset(c);
-    await signIn(c, { userId: c.get("session").userId });
+    await signInOrThrow(c, { userId: c.get("session").userId });
     // @ts-expect-error: the path has no such part
     c.req.param("name") satisfies string;
     return c.text(c.req.param("id"));

@@ -1,6 +1,6 @@
 /**
  * @module
- * A Worker that passes `undefined` for every optional option. It fails to compile until each new option is added here.
+ * A Worker that passes `undefined` for every optional option except `tenant`. It fails to compile until each new option is added here.
  */
 import {
   type CallOptions,
@@ -23,19 +23,20 @@ import {
   type SessionVariables,
   type SignIn,
   session,
-  signIn,
+  signInOrThrow,
 } from "edge-kv-patterns/session-store";
 import { type Env, Hono } from "hono";
 
 export * from "edge-kv-patterns/durable-objects";
 
 type LeftOut<Options> = {
-  [Name in keyof Options as object extends Pick<Options, Name> ? Name : never]-?: undefined;
+  [Name in Exclude<keyof Options, "tenant"> as object extends Pick<Options, Name>
+    ? Name
+    : never]-?: undefined;
 };
 
 const none = undefined;
 const ofClient: LeftOut<Omit<ClientOptions, "fetch">> = {
-  tenant: undefined,
   key: none,
   deadlineMs: none,
 };
@@ -67,7 +68,6 @@ const ofQuota: LeftOut<InlineQuota> = {
   resetDay: none,
 };
 const ofLimiter: LeftOut<RateLimitOptions<Env>> = {
-  tenant: undefined,
   access: none,
   apiKey: none,
   user: none,
@@ -77,8 +77,7 @@ const ofLimiter: LeftOut<RateLimitOptions<Env>> = {
   timeoutMs: none,
 };
 const ofSession: LeftOut<SessionOptions<{ Variables: SessionVariables }>> = {
-  tenant: undefined,
-  access: none,
+  guests: none,
   origins: none,
   allowOrigin: none,
   onNoSession: none,
@@ -92,7 +91,6 @@ const ofSignIn: LeftOut<SignIn> = {
   guest: none,
   data: none,
   device: none,
-  tenant: none,
   idleMs: none,
   absoluteMs: none,
 };
@@ -128,9 +126,9 @@ const app = new Hono()
     return c.json([held, error ?? "put", ended]);
   })
   .get("/limited", rateLimit({ policies, ...ofLimiter }), (c) => c.text("passed"))
-  .post("/sign-in", async (c) => {
-    const first = await signIn(c, { userId: "ann", ...ofSignIn });
-    const second = await signIn(c, { userId: "ann", ...ofSignIn, data: { theme: none } });
+  .post("/sign-in", session({ optional: true }), async (c) => {
+    const first = await signInOrThrow(c, { userId: "ann", ...ofSignIn });
+    const second = await signInOrThrow(c, { userId: "ann", ...ofSignIn, data: { theme: none } });
     return c.json([first.kind, second.kind]);
   })
   .get("/my", session(ofSession), (c) => c.text(c.get("session").userId))

@@ -164,23 +164,18 @@ describe.for(runs)("$title", ({ app, id, isDev }) => {
   /** Whether the status is sent before the guard has run, as it always is with `cacheComponents`. */
   const isStreamed = (path: string) => path === "/streamed" || id === "next";
 
-  it.for(app.name === "next" ? [...guarded, "/ignored-result"] : guarded)(
-    "signs a banned user out of %s, and redirects",
-    async (path, { expect }) => {
-      const { jar, send, submit } = newClient();
-      await submit("signIn");
-      const copy = newClient(new Map(jar));
-      expect((await send(path)).text).toContain(PRIVATE_TEXT);
-      for (const { headers, text } of [await send(`${path}?banned`), await copy.send(path)]) {
-        expect(text).not.toContain(PRIVATE_TEXT);
-        if (isStreamed(path))
-          expect(text).toContain(
-            app === vinext ? "NEXT_REDIRECT;;%2F" : "NEXT_REDIRECT;replace;/;",
-          );
-        else expect(headers.get("Location")).toBe("/");
-      }
-    },
-  );
+  it.for(guarded)("signs a banned user out of %s, and redirects", async (path, { expect }) => {
+    const { jar, send, submit } = newClient();
+    await submit("signIn");
+    const copy = newClient(new Map(jar));
+    expect((await send(path)).text).toContain(PRIVATE_TEXT);
+    for (const { headers, text } of [await send(`${path}?banned`), await copy.send(path)]) {
+      expect(text).not.toContain(PRIVATE_TEXT);
+      if (isStreamed(path))
+        expect(text).toContain(app === vinext ? "NEXT_REDIRECT;;%2F" : "NEXT_REDIRECT;replace;/;");
+      else expect(headers.get("Location")).toBe("/");
+    }
+  });
 
   /** Runs `work` while Redis fails every request after the first `skip`, and waits until the app has recovered. */
   async function duringOutage<Result>(skip: number, work: () => Promise<Result>) {
@@ -318,7 +313,6 @@ describe.for(runs)("$title", ({ app, id, isDev }) => {
       ["sendNoContent", 204],
       ["createError", 409],
     ] as const)("with a handler that ends in %s", ([reply, status]) => {
-      const saves = reply !== "createError";
       async function signedIn() {
         const { jar, send, submit } = newClient();
         await submit("signIn");
@@ -335,14 +329,14 @@ describe.for(runs)("$title", ({ app, id, isDev }) => {
         // sendNoContent has sent its headers before the wrapper saves.
         if (reply !== "sendNoContent") {
           expect(rotated.headers.get("Cache-Control")).not.toContain("public");
-          expect((await send("/")).text).toMatch(saves ? /Changed.*user-ann/ : WELCOME);
+          expect((await send("/")).text).toMatch(/Changed.*user-ann/);
         }
         expect((await copy.send("/")).text).not.toContain("user-ann");
         expect([(await change("end")).status, jar.size]).toEqual([status, 0]);
         expect(log()).not.toContain("after they are sent");
       });
 
-      if (saves && !(isDev && reply === "sendNoContent")) {
+      if (!(isDev && reply === "sendNoContent")) {
         it("responds with the error of a failed save", async ({ expect }) => {
           const { change } = await signedIn();
           const failures = [await change("overfill"), await duringOutage(1, () => change("set"))];
@@ -369,6 +363,12 @@ describe.for(runs)("$title", ({ app, id, isDev }) => {
   }
 
   if (app.name === "next") {
+    it("fails a page that calls redirect() within withSession", async ({ expect }) => {
+      const { text } = await newClient().send("/ignored-result");
+      expect(text).not.toContain(PRIVATE_TEXT);
+      await expect.poll(log).toContain("use withVisitor instead");
+    });
+
     it("signs in from middleware", async ({ expect }) => {
       const { send } = newClient();
       expect((await send("/link")).status).toBe(307);
@@ -376,7 +376,7 @@ describe.for(runs)("$title", ({ app, id, isDev }) => {
     });
 
     it.for(["withSession", "withVisitor"])(
-      "signs in and calls redirect() within %s",
+      "signs in and redirects within %s",
       async (api, { expect }) => {
         const { jar, send } = newClient();
         expect((await send("/me")).status).toBe(307);
@@ -389,11 +389,12 @@ describe.for(runs)("$title", ({ app, id, isDev }) => {
   }
 
   if (app.name === "astro") {
-    it("logs a change by a component that renders late", async ({ expect }) => {
+    it("saves a change by a component that renders late", async ({ expect }) => {
       const { send, submit } = newClient();
       await submit("signIn");
       await send("/streamed");
-      await expect.poll(log).toContain("session.save()");
+      // The home page would clear the message itself.
+      await expect.poll(async () => (await send("/flash")).text).toBe("null");
     });
   }
 

@@ -42,6 +42,7 @@ export function runner(pages: Record<string, (scope: PageScope) => Promise<void>
       const run = pages[name];
       if (run === undefined) return new Response(JSON.stringify(logged, withUndefined));
       logged = [];
+      forgetTenants();
       const wrong: string[] = [];
       await run({
         kv: patterns(env, { tenant: name }),
@@ -57,11 +58,18 @@ export function runner(pages: Record<string, (scope: PageScope) => Promise<void>
               wrong.push(`${visit.label}, but got ${response.status} ${text}`);
             }
           }
+          forgetTenants();
         },
       }).catch((error) => wrong.push(String(error?.stack ?? error)));
       return Response.json(wrong);
     },
   };
+}
+
+/** Each example stands for a Worker of its own, so one that has tenants must not make the next one's `session()` throw. */
+function forgetTenants(): void {
+  const shared: Map<string, object> = Reflect.get(globalThis, Symbol.for("edge-kv-patterns"));
+  Object.assign(shared.get("tenancy@1") ?? {}, { isInUse: false });
 }
 
 const withUndefined = (_: string, value: unknown) => (value === undefined ? "undefined" : value);

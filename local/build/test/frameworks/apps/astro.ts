@@ -57,6 +57,8 @@ export const astro: App = {
     }`,
     "src/pages/guest/inner.js": `${ON_DEMAND} export const GET = ({ locals: { visitor } }) =>
       Response.json([visitor.session.get("outer"), visitor.session.userId]);`,
+    "src/pages/flash.js": `${ON_DEMAND} export const GET = ({ locals: { visitor } }) =>
+      Response.json(visitor.session.get("flash") ?? null);`,
     "src/Late.astro": `---\nawait scheduler.wait(100);\nAstro.locals.visitor.session?.unset("flash");\n---`,
     "src/pages/streamed.astro": `---\nimport Late from "../Late.astro";\n${ON_DEMAND}\n---\n<h1>Streamed</h1><Late />`,
   }),

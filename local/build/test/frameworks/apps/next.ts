@@ -122,9 +122,11 @@ export const next = ({ cacheComponents }: { cacheComponents: boolean }): App => 
         await visitor.signInOrThrow({ userId: "user-ann" });
         visitor.session.set("flash", "Welcome back");
         (await cookies()).set("provider", "mail");
-        redirect("/");
       }
+      const home = () => new Response(null, { status: 303, headers: { Location: "/" } });
       export const POST = (request) =>
-        request.url.endsWith("?withSession") ? withSession(request, getCloudflareContext().env, signIn) : visit(signIn);`,
+        request.url.endsWith("?withSession")
+          ? withSession(request, getCloudflareContext().env, (visitor) => signIn(visitor).then(home))
+          : visit((visitor) => signIn(visitor).then(() => redirect("/")));`,
   }),
 });

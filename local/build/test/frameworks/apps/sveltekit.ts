@@ -51,7 +51,10 @@ export const sveltekit: App = {
       <body data-sveltekit-preload-data="hover"><main>%sveltekit.body%</main></body>`,
     "src/app.d.ts": `${LOCALS_TYPE}\ndeclare namespace App { interface Platform { env: Env } }`,
     "src/authenticate.ts": AUTHENTICATE,
-    "src/session-hook.ts": hook,
+    "src/session-hook.ts": hook.replace(
+      "{ cookies:",
+      '{ guests: event.url.pathname.startsWith("/guest"), cookies:',
+    ),
     "src/hooks.server.ts": `import { redirect } from "@sveltejs/kit";
       import { sequence } from "@sveltejs/kit/hooks";
       import { handle as session } from "./session-hook";

@@ -1,7 +1,6 @@
 import { patternsOf } from "edge-kv-patterns";
 import { session, sessionStore, signInOrThrow } from "edge-kv-patterns/session-store";
 import { type Context, Hono } from "hono";
-import { matchedRoutes } from "hono/route";
 
 const patterns = patternsOf(sessionStore);
 
@@ -11,7 +10,6 @@ async function signInAnn(c: Context): Promise<Response> {
 }
 
 export default new Hono()
-  .get("/routes", (c) => c.json(matchedRoutes(c).map(({ path }) => path)))
   .get("/sign-in", session({ optional: true }), signInAnn)
   .get("/lone-sign-in", signInAnn)
   .get("/me", session(), (c) => c.text(c.get("session").userId))

@@ -1,0 +1,51 @@
+/**
+ * @module
+ * One tenant per check. A check is a `session()`, `withSession` or `withVisitor`.
+ *
+ * 1. A check admits one tenant: the one that it names, that of an outer check on the same Hono context, or else `main`.
+ *    Nothing travels with the request, because frameworks and middleware copy requests.
+ * 2. It never passes another tenant's cookie on, even if the session is optional. Otherwise one check could see nobody,
+ *    and the next one a user.
+ * 3. Once any check in the isolate names a tenant, a check or sign-in that neither names nor inherits one throws.
+ *    Otherwise a customer could join `main`, where an app keeps its staff.
+ */
+import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
+import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
+import { formatCookieDeletion } from "../cookie.ts";
+import { isOfTenant, type RequestCookies } from "../http/domain-cookie.ts";
+import type { Exchange } from "./exchange.ts";
+import { rejectBeforeRoute } from "./rejections.ts";
+import { requestCookieContext, sendCookie } from "./request-session.ts";
+
+/** Whether any check in this isolate has the option `tenant`. */
+export const tenancy: { isInUse: boolean } = /* @__PURE__ */ isolateWide("tenancy@1", () => ({
+  isInUse: false,
+}));
+
+/**
+ * Returns the tenant of a check or sign-in, or null if its lookup has found none.
+ *
+ * @throws TypeError if it has none, although other checks do
+ */
+export function tenantOf({ tenant }: Pick<Exchange, "tenant">): string | null {
+  if (tenant !== undefined) return tenant;
+  if (!tenancy.isInUse) return MAIN_TENANT;
+  throw new TypeError(
+    'This Worker has session checks with the option `tenant`, so every session(), withSession, withVisitor and sign-in needs one. Pass `tenant` to this check, or to the one in front of this sign-in: your lookup, or `() => "main"`. It is inherited only from a session() earlier in the same Hono app.',
+  );
+}
+
+const OTHER_TENANT =
+  'The session cookie belongs to another tenant, so the browser is told to delete it. Sign in again. A session(), withSession or withVisitor without the option `tenant` admits only "main".';
+
+/** Returns false after responding with 401. The session stays valid, but the browser's next request can sign in here. */
+export function admitCookies(
+  exchange: Exchange,
+  cookies: RequestCookies,
+  tenant: string | null,
+): boolean {
+  if (cookies.candidates.every(({ cookie }) => isOfTenant(cookie, tenant))) return true;
+  rejectBeforeRoute(exchange, "no_session", { detail: OTHER_TENANT });
+  sendCookie(exchange, formatCookieDeletion(requestCookieContext(exchange)), cookies);
+  return false;
+}
