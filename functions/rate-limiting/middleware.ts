@@ -8,14 +8,13 @@ import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
 import { assert } from "../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { traced } from "../../shared/kernel/trace-hook.ts";
-import { warnOnce } from "../../shared/kernel/warnings.ts";
 import { constantResult, hasConstantLimit } from "../../shared/protocols/rate-limiting/limits.ts";
 import type { AnyEnv } from "../http/hono/callbacks.ts";
 import { checkCallbacks } from "../http/hono/callbacks.ts";
 import { runMonitored } from "../http/hono/monitoring-hook.ts";
 import { warnOfFailure } from "../http/log.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
-import { NO_TENANT_REASON, tenantLookup } from "../http/tenant-option.ts";
+import { tenantLookup } from "../http/tenant-option.ts";
 import { honoEnv } from "../runtime/assert-env.ts";
 import {
   CHECK_TIMEOUT_MS_MAX,
@@ -27,12 +26,13 @@ import {
 import { clientKey, isUserKey, warnIfUnidentified } from "./client-key.ts";
 import type { LimiterContext } from "./context.ts";
 import { longestRetryAfterMs } from "./decision.ts";
-import { type CallerOptions, identifyCaller, parseUnits } from "./http/caller.ts";
+import { type CallerOptions, COUNTING_OPTIONS, checkCountingOptions, identifyCaller, inheritedTenant, parseUnits } from "./http/caller.ts";
 import { warnOfDoubleCharges } from "./http/double-charges.ts";
 import {
   addHeaders,
   listedPolicies,
   rateLimitedResponse,
+  rejectUnknownTenant,
   unavailableResponse,
 } from "./http/middleware-response.ts";
 import { policyHeader, rateLimitHeaders } from "./http/rate-limit-headers.ts";
@@ -65,7 +65,7 @@ export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
    * The units that this request consumes, rounded up. Default: 1. A cost of 0 is allowed even when nothing is left. A cost
    * above the smallest `burst` of the policies is never allowed: 422 `cost_too_high`.
    */
-  readonly cost?: ((c: Context<E>) => number | Promise<number>) | undefined;
+  readonly cost?: (c: Context<E>) => number | Promise<number>;
   /**
    * How long a request waits for the store before `onError` decides, from 1 to 9,000 ms. By default an `open` policy waits about
    * three times the round-trip time that this isolate has measured: at least 300 ms, at most 1.6 s, and 1.2 s before the first
@@ -76,8 +76,9 @@ export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
   readonly timeoutMs?: number | undefined;
   /**
    * Returns the tenant in which this request is counted, settled and reset, and whose `kv.limiter` reports its usage.
-   * Default: `main`, even behind a session of another tenant. If the result is missing or is not a valid name, the
-   * response is 400 `bad_name`. A custom `access` has its own `space`, so this option is then ignored, with a warning.
+   * If the result is missing or is not a valid name, the response is 400 `bad_name`. Default: for a `user` or an `apiKey`,
+   * the tenant of the `session({ tenant })` in front of the limiter. Otherwise `main`. A custom `access` has its own
+   * `space`, so it cannot be combined with this option, and inherits no tenant.
    *
    * Each tenant has a full allowance, so return only tenants that exist, and leave the option off limits by address.
    */
@@ -140,7 +141,7 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  * During a flood, an isolate rejects an exhausted key from memory for up to a second, and then sends only as many checks
  * as could succeed by now.
  *
- * @throws when an option is wrong; a function that returns a wrong `cost` or wrong `policies` makes that request a 500
+ * @throws when an option is wrong; a function that returns a wrong caller, `cost` or `policies` makes that request a 500
  * @example
  * import { Hono } from "hono";
  * import { rateLimit } from "edge-kv-patterns/rate-limiting";
@@ -158,8 +159,9 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
   const { timeoutMs } = options;
   checkTimeout(timeoutMs);
   const { access, cost = () => 1 } = options;
-  checkCallbacks(options, CALLBACKS);
-  checkOptions("rateLimit", options, ["policies", "timeoutMs", "tenant", ...CALLBACKS]);
+  checkCountingOptions(options);
+  checkCallbacks(options, ["access", "onLimited"]);
+  checkOptions("rateLimit", options, OPTIONS);
   const findTenant = tenantSource(options);
   const getPolicies = policySource(options);
   const charges = new WeakMap<Context, RequestCharge>();
@@ -175,13 +177,14 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
   const limiter: MiddlewareHandler<E> = async (c, next) => {
     if (countedRequests.has(c)) return await next();
     countedRequests.add(c);
-    const tenant = findTenant && (await findTenant(c));
-    if (tenant === null) return rejectUnknownTenant(c);
+    const ownTenant = findTenant && (await findTenant(c));
+    if (ownTenant === null) return rejectUnknownTenant(c);
     const caller = await identifyCaller(c, options);
+    const tenant = ownTenant ?? (access ? undefined : inheritedTenant(c, caller));
+    if (tenant === null) return rejectUnknownTenant(c);
     const key = clientKey(caller);
     const policies = await getPolicies(c);
-    // `cost` may return undefined, such as for a route that is missing from a table of costs.
-    const units = parseUnits("cost", (await cost(c)) ?? 1);
+    const units = parseUnits("cost", await cost(c));
     const checks = policies.map((policy) => ({ policy, key, cost: units }));
     const constant = constantDecision(policies);
     if (!constant) warnIfUnidentified(caller);
@@ -267,15 +270,14 @@ function tenantSource<E extends Env>(
 ): ((c: Context<E>) => Promise<string | null>) | undefined {
   const findTenant = tenantLookup("rateLimit", options);
   if (findTenant === undefined || options.access === undefined) return findTenant;
-  warnOnce(
-    "rateLimit: the option `tenant` is ignored, because `access` chooses where to count. Include the tenant in `user`, or in the `space` of your limiter.",
+  throw new TypeError(
+    "rateLimit: `tenant` cannot be combined with `access`, which chooses where to count. Include the tenant in `user`, or in the `space` of your limiter.",
   );
-  return undefined;
 }
 
 const CHECK_OPERATION = "rate-limiting.middleware";
 
-const CALLBACKS = ["access", "apiKey", "user", "address", "cost", "onLimited"] as const;
+const OPTIONS = ["policies", "timeoutMs", "tenant", "access", "onLimited", ...COUNTING_OPTIONS];
 
 /** What a request was charged. */
 interface RequestCharge {
@@ -377,17 +379,6 @@ async function decide(
     );
     return null;
   }
-}
-
-function rejectUnknownTenant(c: Context): void {
-  // As in `rejectRequest`, reading `c.res` preserves the headers of outer middleware.
-  void c.res;
-  c.res = problemReply(c, {
-    status: 400,
-    code: "bad_name",
-    title: "Invalid request",
-    detail: `${NO_TENANT_REASON}.`,
-  });
 }
 
 function costTooHighResponse(c: Context): Response {

@@ -3,6 +3,7 @@
  * The caller of mounted routes, as identified by the app that mounts them.
  */
 import type { Context } from "hono";
+import { checkOptions } from "../../../shared/client/methods/unknown-options.ts";
 import {
   expandScopes,
   MAIN_TENANT,
@@ -47,6 +48,8 @@ export function toAuthentication(
   if (typeof caller !== "object") {
     throw new TypeError(`\`caller\` must return { tenant, scopes } or null, not ${caller}`);
   }
+  // A misspelled `tenant` would open the data of another.
+  checkOptions("The result of `caller`", caller, ["tenant", "scopes"]);
   if ("tenant" in caller) return { kind: "known", principal: toPrincipal(caller) };
   if (hostTenant === null) return { kind: "unauthenticated" };
   return { kind: "known", principal: toPrincipal({ tenant: hostTenant, scopes: caller.scopes }) };

@@ -4,6 +4,9 @@
  */
 import type { Context, Env } from "hono";
 import { assert } from "../../../shared/kernel/assert.ts";
+import { describeKind, isKey } from "../../../shared/kernel/key-rule.ts";
+import { checkCallbacks } from "../../http/hono/callbacks.ts";
+import { checkedTenants } from "../../http/tenant-option.ts";
 import type { Client } from "../client-key.ts";
 import { roundUp } from "../round-up.ts";
 
@@ -12,19 +15,32 @@ type CallerId = string | null | undefined;
 
 export interface CallerOptions<E extends Env> {
   /** The id of the caller's API key. Return it only after the key is verified, or each guessed key gets its own limit. */
-  readonly apiKey?: ((c: Context<E>) => CallerId | Promise<CallerId>) | undefined;
+  readonly apiKey?: (c: Context<E>) => CallerId | Promise<CallerId>;
   /**
    * The id of the signed-in user. Return it only after the session is verified. On a sign-in route, return the account
    * that the caller is trying to sign in to.
    */
-  readonly user?: ((c: Context<E>) => CallerId | Promise<CallerId>) | undefined;
+  readonly user?: (c: Context<E>) => CallerId | Promise<CallerId>;
   /**
    * The caller's address, used when there is no API key or user. An IPv6 address counts by its first 64 bits. Default:
    * Cloudflare's `CF-Connecting-IP` header. Behind your own proxy, return its header. In Node, return the connection's
    * address. In a list such as `X-Forwarded-For`, only the last address counts, because the caller controls the others.
    * Callers without an address share one limit, and the first logs a warning.
    */
-  readonly address?: ((c: Context<E>) => string | null | undefined) | undefined;
+  readonly address?: (c: Context<E>) => string | null | undefined;
+}
+
+/** The options that decide who is counted, and for how much. */
+export const COUNTING_OPTIONS = ["apiKey", "user", "address", "cost"] as const;
+
+/** @throws TypeError if one is present but not a function. Even `undefined` would silently change what is counted */
+export function checkCountingOptions(
+  options: Readonly<Partial<Record<(typeof COUNTING_OPTIONS)[number], unknown>>>,
+): void {
+  checkCallbacks(options, COUNTING_OPTIONS);
+  const missing = COUNTING_OPTIONS.find((name) => name in options && options[name] === undefined);
+  if (missing !== undefined)
+    throw new TypeError(`\`${missing}\` is undefined. Pass a function, or omit the option.`);
 }
 
 export async function identifyCaller<E extends Env>(
@@ -35,22 +51,25 @@ export async function identifyCaller<E extends Env>(
   return {
     apiKey: parseCallerId("apiKey", await options.apiKey?.(c)),
     user: parseCallerId("user", await options.user?.(c)),
-    address: address(c) || undefined,
+    address: parseCallerId("address", address(c)),
   };
 }
 
 /**
- * Validates an id at run time, because an app's variables are often untyped. Numbers are accepted. Objects are not,
- * because they would all stringify to the same caller.
+ * Returns the tenant of the check in front of the limiter (see `checkedTenants`), in which the caller's ID has its meaning.
+ * An address has none, or it would get a full allowance from every tenant.
  */
-function parseCallerId(option: "apiKey" | "user", id: unknown): string | undefined {
+export function inheritedTenant(c: Context, { apiKey, user }: Client): string | null | undefined {
+  return apiKey === undefined && user === undefined ? undefined : checkedTenants.get(c);
+}
+
+/** Validates an id at run time, because an app's variables are often untyped. */
+function parseCallerId(option: keyof Client, id: unknown): string | undefined {
   if (id === undefined || id === null || id === "") return undefined;
-  const type = typeof id;
-  assert(
-    type !== "object" && type !== "function",
-    `\`${option}\` must return a string, not an ${type}`,
+  if (isKey(id)) return String(id);
+  throw new TypeError(
+    `\`${option}\` must return a string, or undefined if there is none, not ${describeKind(id)}`,
   );
-  return String(id);
 }
 
 export function parseUnits(name: "cost" | "units", value: number): number {

@@ -6,6 +6,7 @@ import type { Context } from "hono";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { writableHeaders } from "../../http/hono/response-headers.ts";
 import { problemReply } from "../../http/problems/problem-reply.ts";
+import { NO_TENANT_REASON } from "../../http/tenant-option.ts";
 import { LIST_HEADERS } from "./rate-limit-headers.ts";
 
 /** The policy names that each request's response headers already list, because an inner limiter has added them. */
@@ -55,5 +56,16 @@ export function unavailableResponse(c: Context): Response {
     title: "Limiter unavailable",
     detail:
       "The rate limiter cannot reach its store, so this route rejects requests for now. Try again later.",
+  });
+}
+
+export function rejectUnknownTenant(c: Context): void {
+  // Reading `c.res` preserves the headers of outer middleware.
+  void c.res;
+  c.res = problemReply(c, {
+    status: 400,
+    code: "bad_name",
+    title: "Invalid request",
+    detail: `${NO_TENANT_REASON}.`,
   });
 }

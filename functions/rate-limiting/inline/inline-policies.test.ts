@@ -16,7 +16,7 @@ describe("an inline policy", () => {
     expect(policiesOf({ ...MINUTE, ...missing })).toEqual(policiesOf(MINUTE));
     expect(policiesOf(DAY)).toMatchObject([{ burst: 100, timeZone: "UTC", onError: "closed" }]);
     const fixed = { ...MINUTE, algorithm: "fixed-window" };
-    expect(policiesOf({ ...fixed, burst: 1 })).toMatchObject([{ burst: 100 }]);
+    expect(policiesOf({ ...fixed, burst: 100 })).toMatchObject([{ burst: 100 }]);
   });
 
   it.for([
@@ -25,24 +25,18 @@ describe("an inline policy", () => {
     ["onerror", "onError"],
     ["onEror", "onError"],
     ["resetDai", "resetDay"],
-  ] as const)("warns once that %s should be %s", ([field, meant], { expect }) => {
-    const warn = spyOnLog("warn");
-    for (const _ of [1, 2]) policiesOf({ ...DAY, [field]: 1 });
-    expect(warn.mock.calls).toEqual([
-      [`The policy "day" ignores its field ${field}. Use ${meant}.`],
-    ]);
+  ] as const)("rejects %s, which should be %s", ([field, meant], { expect }) => {
+    expect(() => policiesOf({ ...DAY, [field]: 1 })).toThrow(
+      `The policy "day" has no setting ${field}. Use ${meant}.`,
+    );
   });
 
   it("suggests only the fields of its own algorithm", ({ expect }) => {
-    const warn = spyOnLog("warn");
-    for (const algorithm of ["gcra", "token-bucket", "fixed-window", "quota"]) {
-      const policy = algorithm === "quota" ? DAY : { ...MINUTE, timezone: "UTC", reset_day: 1 };
-      policiesOf({ ...policy, algorithm, name: algorithm, brust: 1 });
-    }
-    expect(warn.mock.calls.flat()).toEqual([
-      'The policy "gcra" ignores its field brust. Use burst.',
-      'The policy "token-bucket" ignores its field brust. Use burst.',
-    ]);
+    const rate = { ...MINUTE, timezone: "UTC", reset_day: 1, brust: 1 };
+    for (const algorithm of ["gcra", "token-bucket"])
+      expect(() => policiesOf({ ...rate, algorithm })).toThrow("brust. Use burst.");
+    expect(policiesOf({ ...rate, algorithm: "fixed-window" })).toHaveLength(1);
+    expect(policiesOf({ ...DAY, brust: 1 })).toHaveLength(1);
   });
 
   it("accepts the fields of a plan silently", ({ expect }) => {
@@ -107,19 +101,13 @@ describe("an inline policy", () => {
     ]);
   });
 
-  it("logs once that a setting has no effect with its algorithm", ({ expect }) => {
-    const warn = spyOnLog("warn");
-    for (let request = 0; request < 2; request += 1) {
-      policiesOf({ ...MINUTE, name: "a", burst: 5 });
-      policiesOf({ ...MINUTE, name: "b", algorithm: "sliding-window", burst: 100 });
-      policiesOf({ ...MINUTE, name: "c", algorithm: "sliding-window", burst: 5 });
-      policiesOf({ ...MINUTE, name: "d", timeZone: "Asia/Tokyo" });
-      policiesOf({ ...DAY, name: "e", windowMs: 1_000 });
-    }
-    expect(warn.mock.calls.flat()).toEqual([
-      expect.stringContaining('`burst` of the policy "c" has no effect'),
-      expect.stringContaining('`timeZone` of the policy "d" has no effect'),
-      expect.stringContaining('`windowMs` of the policy "e" has no effect'),
-    ]);
+  it.for([
+    ["burst", { ...MINUTE, algorithm: "sliding-window", burst: 5 }],
+    ["timeZone", { ...MINUTE, timeZone: "Asia/Tokyo" }],
+    ["period", { ...MINUTE, period: "day" }],
+    ["windowMs", { ...DAY, windowMs: 1_000 }],
+    ["resetDay", { ...DAY, resetDay: 3 }],
+  ] as const)("rejects a %s that would have no effect", ([setting, policy], { expect }) => {
+    expect(() => policiesOf(policy)).toThrow(`\`${setting}\` of the policy "${policy.name}" can`);
   });
 });

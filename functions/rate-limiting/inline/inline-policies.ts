@@ -10,7 +10,7 @@ import {
   hasConstantLimit,
   withCountableLimit,
 } from "../../../shared/protocols/rate-limiting/limits.ts";
-import { warnOfMisspelledFields } from "../../../shared/protocols/rate-limiting/misspelled-fields.ts";
+import { rejectMisspelledFields } from "../../../shared/protocols/rate-limiting/misspelled-fields.ts";
 import { CHECKS_MAX } from "../check.ts";
 import {
   type DefinitionInput,
@@ -94,31 +94,27 @@ export interface PolicyInput extends DefinitionInput {
 }
 
 /**
- * Validates an inline policy. A setting that has no effect or cannot be counted exactly only logs a warning, although a
- * stored policy would be rejected for it. Running apps have such settings, for example a `limit` of
- * `Number.MAX_SAFE_INTEGER` for an unlimited plan.
+ * Validates an inline policy. Unlike a stored one, it may be too large to be counted exactly, because a `limit` such as
+ * `Number.MAX_SAFE_INTEGER` is a common way to write an unlimited plan.
  *
- * @returns the policy, or its invalid settings
+ * @returns the policy, or the settings that are invalid or would have no effect
  */
 export function parseInlinePolicy(input: PolicyInput): Policy | SettingIssue[] {
   const { name, revision = 1 } = input;
   if (!isName(name)) return [invalid("name", NAME_FORMAT, name)];
   if (!isPositiveInteger(revision)) return [invalid("revision", "a positive integer", revision)];
   const { definition, issues } = parseDefinition(input);
-  if (definition === null) return issues.filter(({ kind }) => kind === "invalid");
-  for (const issue of issues) {
-    const isRedundant = issue.setting === "burst" && input.burst === input.limit;
-    if (issue.kind === "inexact") {
-      warnOnce(
-        `rateLimit: ${describeIssue(name, issue)}. The policy applies, but may be off by rounding.`,
-      );
-    } else if (issue.setting === "resetDay") {
-      warnOnce(`rateLimit: ${describeIssue(name, issue)}, so it is ignored.`);
-    } else if (!isRedundant) {
-      warnOnce(
-        `rateLimit: \`${issue.setting}\` of the policy "${name}" has no effect with the algorithm ${definition.algorithm}. Remove it, or choose another algorithm.`,
-      );
-    }
+  // A `burst` that equals `limit` describes every algorithm correctly.
+  const faults = issues.filter(
+    ({ kind, setting }) =>
+      kind === "invalid" ||
+      (kind === "ignored" && !(setting === "burst" && input.burst === input.limit)),
+  );
+  if (definition === null || faults.length > 0) return faults;
+  for (const issue of issues.filter(({ kind }) => kind === "inexact")) {
+    warnOnce(
+      `rateLimit: ${describeIssue(name, issue)}. The policy applies, but may be off by rounding.`,
+    );
   }
   return { ...definition, name, revision };
 }
@@ -134,7 +130,7 @@ function validatePolicies(input: InlinePolicies): readonly Policy[] {
   const names = new Set(input.map(({ name }) => name).filter(isName));
   assert(names.size === input.length, `each policy needs its own \`name\`, of ${NAME_FORMAT}`);
   const policies = input.flatMap((policyInput) => {
-    warnOfMisspelledFields(policyInput);
+    rejectMisspelledFields(policyInput);
     // The other settings are still validated, so that a mistake shows up on every plan.
     const policy = parseInlinePolicy(withCountableLimit(policyInput));
     const issues = Array.isArray(policy) ? policy : [];

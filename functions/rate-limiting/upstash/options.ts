@@ -45,7 +45,7 @@ export interface MiddlewareOptions<E extends Env> extends CallerOptions<E> {
    * The units that this request consumes, rounded up: the SDK's `rate`. Default: 1. Above 1, `Retry-After` can be too early: the
    * SDK reports only its next refill or window, and not how many units that restores.
    */
-  readonly cost?: ((c: Context<E>) => number | Promise<number>) | undefined;
+  readonly cost?: (c: Context<E>) => number | Promise<number>;
   /** A custom response to a request over the limit. The headers are added to it. */
   readonly onLimited?:
     | ((c: Context<E>, retryAfterMs: number) => Response | Promise<Response>)

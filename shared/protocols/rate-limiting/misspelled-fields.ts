@@ -1,20 +1,19 @@
 /**
  * @module
- * Finds misspelled fields in the policies of the middleware and of `kv.limiter`. They cannot reject unknown fields,
+ * Finds misspelled fields in the policies of the middleware and of `kv.limiter`. They cannot reject all unknown fields,
  * because a policy may be a row of the app's table of plans.
  */
 import { asRecord } from "../../kernel/as-record.ts";
-import { warnOnce } from "../../kernel/warnings.ts";
 
-/** A required field needs no warning, because the policy is rejected without it. */
+/** A required field needs no check, because the policy is rejected without it. */
 function optionalFields(algorithm: unknown): string[] {
   const common = ["onError", "revision"];
   if (algorithm === "quota") return [...common, "timeZone", "resetDay"];
   return algorithm === "gcra" || algorithm === "token-bucket" ? [...common, "burst"] : common;
 }
 
-/** Warns of each field that resembles an optional one of its algorithm which the policy does not set. */
-export function warnOfMisspelledFields(policy: { readonly name: string }): void {
+/** @throws TypeError if a field resembles an optional one of its algorithm which the policy does not set. */
+export function rejectMisspelledFields(policy: { readonly name: string }): void {
   const values = asRecord(policy);
   for (const [field, value] of Object.entries(values)) {
     // A plan may well include a number of `revisions`.
@@ -23,7 +22,7 @@ export function warnOfMisspelledFields(policy: { readonly name: string }): void 
     const meant = optionalFields(values["algorithm"]).find(
       (known) => values[known] === undefined && isOneTypoAway(typed, known.toLowerCase()),
     );
-    if (meant) warnOnce(`The policy "${policy.name}" ignores its field ${field}. Use ${meant}.`);
+    if (meant) throw new TypeError(`The policy "${policy.name}" has no setting ${field}. Use ${meant}.`);
   }
 }
 

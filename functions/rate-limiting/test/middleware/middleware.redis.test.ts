@@ -287,9 +287,7 @@ describe("the middleware", () => {
       const tooCostly = await appOf([policy()], { cost: () => 3 }).get();
       expect([tooCostly.status, tooCostly.headers.get("Retry-After")]).toEqual([422, null]);
       expect(await tooCostly.json()).toMatchObject({ code: "cost_too_high", retryable: false });
-      const unknown = { cost: () => undefined as never };
-      expect((await appOf([policy({ name: "table" })], unknown).get()).status).toBe(200);
-      for (const cost of [-1, Number.POSITIVE_INFINITY, Number.NaN]) {
+      for (const cost of [-1, Number.POSITIVE_INFINITY, Number.NaN, undefined as never]) {
         expect((await appOf([policy()], { cost: () => cost }).get()).status).toBe(500);
       }
       expect((await appOf([policy()]).get()).headers.get("RateLimit")).toBe(

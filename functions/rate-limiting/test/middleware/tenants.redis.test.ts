@@ -3,11 +3,9 @@ import { cors } from "hono/cors";
 import { describe, expect, it } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
-import { isolateWide } from "../../../../shared/kernel/isolate-wide.ts";
 import { patternsOf } from "../../../library/patterns-of.ts";
 import { CHECK_TIMEOUT_MS_MAX as timeoutMs } from "../../check.ts";
 import { createLimiter, rateLimit, rateLimiting } from "../../index.ts";
-import { Ratelimit, upstashRateLimit } from "../../upstash/index.ts";
 import { MONTH_MS } from "../fixture.ts";
 import { TestObjects } from "../stores/both-stores.ts";
 
@@ -88,20 +86,9 @@ describe.for(["redis", "durable-objects"])("the option tenant, on %s", (store) =
       expect(await remaining("main")).toEqual([2]);
     }
   });
-
-  it("is ignored with a warning beside a custom access", async () => {
-    isolateWide("warnings@1", () => new Set()).clear();
-    const [warn, env] = [spyOnLog("warn"), newEnv()];
-    const own = createLimiter({ env });
-    const { get, remaining } = service(GCRA, { tenant, access: () => own.access(timeoutMs) }, env);
-    await get("/?tenant=north");
-    expect(await remaining("north", "main")).toEqual([2, 1]);
-    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("`access`"));
-  });
 });
 
-it("warns that upstashRateLimit has no tenants", () => {
-  const warn = spyOnLog("warn");
-  upstashRateLimit({ limiter: Ratelimit.fixedWindow(1, "1 m"), tenant } as never);
-  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("no option tenant"));
+it("rejects the option tenant beside a custom access", () => {
+  const access = () => createLimiter({ env: {} }).access();
+  expect(() => rateLimit({ policies: [GCRA], tenant, access })).toThrow("`access`");
 });

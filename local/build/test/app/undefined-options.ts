@@ -67,12 +67,8 @@ const ofQuota: LeftOut<InlineQuota> = {
   timeZone: none,
   resetDay: none,
 };
-const ofLimiter: LeftOut<RateLimitOptions<Env>> = {
+const ofLimiter: Omit<LeftOut<RateLimitOptions<Env>>, "apiKey" | "user" | "address" | "cost"> = {
   access: none,
-  apiKey: none,
-  user: none,
-  address: none,
-  cost: none,
   onLimited: none,
   timeoutMs: none,
 };

@@ -5,7 +5,7 @@
  * Long because most of it is the documentation of these public methods.
  */
 import { hasConstantLimit, withCountableLimit } from "../../../protocols/rate-limiting/limits.ts";
-import { warnOfMisspelledFields } from "../../../protocols/rate-limiting/misspelled-fields.ts";
+import { rejectMisspelledFields } from "../../../protocols/rate-limiting/misspelled-fields.ts";
 import type { Service } from "../../call/call.ts";
 import type { CallOptions } from "../../call/call-types.ts";
 import { type Definition, ensureDefinition } from "../../methods/ensure-definition.ts";
@@ -326,7 +326,7 @@ function policyFields(policy: LimiterPolicy) {
       "kv.limiter takes a policy object. For a stored policy, call kv.rateLimit(name).",
     );
   }
-  warnOfMisspelledFields(policy);
+  rejectMisspelledFields(policy);
   const { name, algorithm, limit, windowMs, burst, onError, revision } = policy;
   const { period, timeZone, resetDay } = policy;
   return { name, algorithm, limit, windowMs, burst, period, timeZone, resetDay, onError, revision };

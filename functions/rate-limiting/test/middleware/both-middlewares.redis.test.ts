@@ -1,0 +1,111 @@
+/** The rules for callers and options that `rateLimit` and `upstashRateLimit` share. */
+import { type Context, Hono, type MiddlewareHandler } from "hono";
+import { describe, expect, it } from "vitest";
+import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
+import { withLongDeadline } from "../../../http/test/long-deadline.ts";
+import { leaderboard } from "../../../leaderboard/index.ts";
+import { patternsOf } from "../../../library/patterns-of.ts";
+import { session } from "../../../session-store/index.ts";
+import { CHECK_TIMEOUT_MS_MAX as timeoutMs } from "../../check.ts";
+import { rateLimit, rateLimiting } from "../../index.ts";
+import { Ratelimit, upstashRateLimit } from "../../upstash/index.ts";
+import { MONTH_MS } from "../fixture.ts";
+
+const { redis } = useTestStores("redis");
+const ORIGIN = "https://app.test";
+const POLICY = { name: "once", algorithm: "gcra", limit: 1, windowMs: MONTH_MS } as const;
+const patterns = patternsOf(rateLimiting, leaderboard);
+const fromHeader = (c: Context) => c.req.header("Caller");
+
+/** Each allows one request. */
+const LIMITERS = {
+  rateLimit: (options: object) => rateLimit({ policies: () => [POLICY], timeoutMs, ...options }),
+  upstashRateLimit: (options: object) =>
+    upstashRateLimit({
+      limiter: Ratelimit.fixedWindow(1, "36500 d"),
+      prefix: crypto.randomUUID(),
+      timeout: 0,
+      ...options,
+    }),
+};
+
+/** An app whose tenant is in the header `Tenant`. */
+function appBehindCheck(...middleware: MiddlewareHandler[]) {
+  const env = {
+    INSTANCE: `test-${crypto.randomUUID()}`,
+    UPSTASH_REDIS_REST_URL: redis.url,
+    UPSTASH_REDIS_REST_TOKEN: redis.token,
+    SESSION_SECRETS: JSON.stringify({ one: "s".repeat(32) }),
+  };
+  const tenant = (c: Context) => c.req.header("Tenant");
+  const app = new Hono()
+    .use(session({ tenant, optional: true, deadlineMs: 10_000 }), ...middleware)
+    .get("/", (c) => c.text("served"))
+    .onError((error, c) => c.text(error.message, 500));
+  const get = async (tenant: string, headers = {}, path = "/") =>
+    await app.request(ORIGIN + path, { headers: withLongDeadline({ ...headers, Tenant: tenant }) }, env);
+  return {
+    app,
+    get,
+    kv: (name: string) => patterns(env, { tenant: name, deadlineMs: 30_000 }),
+    async statuses(tenants: readonly string[], headers: Record<string, string>) {
+      const found = [];
+      for (const name of tenants) found.push((await get(name, headers)).status);
+      return found;
+    },
+  };
+}
+
+describe.for(Object.entries(LIMITERS))("%s", ([, limiter]) => {
+  it.for(["user", "apiKey"])("counts each %s in the tenant of the check", async (option) => {
+    const { statuses } = appBehindCheck(limiter({ [option]: fromHeader }));
+    const tenants = ["north", "north", "south", "main", ""];
+    expect(await statuses(tenants, { Caller: "1" })).toEqual([200, 429, 200, 200, 400]);
+  });
+
+  it("counts an address once for all tenants", async () => {
+    const { statuses } = appBehindCheck(limiter({ user: fromHeader }));
+    const address = { "CF-Connecting-IP": "192.0.2.1" };
+    expect(await statuses(["north", "south", ""], address)).toEqual([200, 429, 429]);
+  });
+
+  it.for(["user", "apiKey", "address"])("fails if %s returns no real ID", async (option) => {
+    for (const id of [false, true, Number.NaN, Number.POSITIVE_INFINITY, {}, ["1"]]) {
+      const response = await appBehindCheck(limiter({ [option]: () => id })).get("north");
+      expect(await response.text()).toContain(`\`${option}\` must return a string`);
+    }
+  });
+
+  it("fails if cost returns undefined", async () => {
+    const { get } = appBehindCheck(limiter({ user: () => "1", cost: () => undefined }));
+    expect(await (await get("north")).text()).toContain("`cost` must be a number");
+  });
+
+  it.for(["user", "apiKey", "address", "cost", "tenant"])("rejects %s: undefined", (option) => {
+    expect(() => limiter({ [option]: undefined })).toThrow(option);
+  });
+
+  it("rejects an unknown option", () => {
+    expect(() => limiter({ userId: fromHeader })).toThrow("has no option userId");
+  });
+});
+
+it("lets a limiter name another tenant than the check", async () => {
+  const { get, kv } = appBehindCheck(LIMITERS.rateLimit({ user: fromHeader, tenant: () => "main" }));
+  await get("north", { Caller: "1" });
+  const remaining = async (name: string) => (await kv(name).limiter(POLICY).usage("1")).remaining;
+  expect([await remaining("north"), await remaining("main")]).toEqual([1, 0]);
+});
+
+it("lets a mount's caller act in the tenant of the check, unless it names another", async () => {
+  const { app, get, kv } = appBehindCheck();
+  app.route("/own", leaderboard({ caller: () => ({ scopes: ["read"] }) }));
+  app.route("/shared", leaderboard({ caller: () => ({ tenant: "main", scopes: ["read"] }) }));
+  for (const name of ["north", "main"])
+    await kv(name).leaderboard("wins", { mode: "best" }).submit(`${name}-player`, 1);
+  const top = async (mount: string, tenant: string) =>
+    await (await get(tenant, {}, `/${mount}/boards/wins/top`)).text();
+  expect(await top("own", "north")).toContain("north-player");
+  expect(await top("shared", "north")).toContain("main-player");
+  expect(await top("own", "")).toContain('"code":"unauthorized"');
+});
