@@ -26,7 +26,14 @@ import {
 import { clientKey, isUserKey, warnIfUnidentified } from "./client-key.ts";
 import type { LimiterContext } from "./context.ts";
 import { longestRetryAfterMs } from "./decision.ts";
-import { type CallerOptions, COUNTING_OPTIONS, checkCountingOptions, identifyCaller, inheritedTenant, parseUnits } from "./http/caller.ts";
+import {
+  type CallerOptions,
+  COUNTING_OPTIONS,
+  checkCountingOptions,
+  identifyCaller,
+  inheritedTenant,
+  parseUnits,
+} from "./http/caller.ts";
 import { warnOfDoubleCharges } from "./http/double-charges.ts";
 import {
   addHeaders,

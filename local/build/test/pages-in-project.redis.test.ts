@@ -87,7 +87,8 @@ describe("two recipes that each have a topic", () => {
       export const runExport = async (..._: unknown[]) => ({ state: "done" as const, result: "ann.csv" });
       export const sendReminder = async (reminder: { userId: string }, _: object) => console.log("Reminding " + reminder.userId);`,
     );
-    write("src/job-status.ts", withHandlers("job-status"));
+    const check = 'app.use("/orders/guarded", async (c) => c.text("Sign in first", 401));';
+    write("src/job-status.ts", `${withHandlers("job-status")}\n${check}\n`);
     write("src/reminders.ts", withHandlers("reschedule-jobs").replace(/^const app/m, "export $&"));
     const [, settings = ""] =
       /^```jsonc\n(.*?)^```$/ms.exec(readPage("recipes/reschedule-jobs.md")) ?? [];
@@ -111,6 +112,8 @@ describe("two recipes that each have a topic", () => {
       .toBe('{"state":"done","result":"ann.csv"}');
     expect((await call("PUT", "/reminders/dentist?at=2026-01-01")).status).toBe(202);
     await expect.poll(output, WITHIN).toContain("Reminding ann");
+    // The project's own route is behind the page's middleware.
+    expect((await call("POST", "/orders/guarded")).status).toBe(401);
     expect((await call("POST", "/orders/mug")).status).toBe(200);
     await expect.poll(output, WITHIN).toMatch(/Mailing.*mug/s);
     expect((await call("POST", "/wins/ada")).status).toBe(200);

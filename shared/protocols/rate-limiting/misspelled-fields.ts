@@ -22,7 +22,8 @@ export function rejectMisspelledFields(policy: { readonly name: string }): void 
     const meant = optionalFields(values["algorithm"]).find(
       (known) => values[known] === undefined && isOneTypoAway(typed, known.toLowerCase()),
     );
-    if (meant) throw new TypeError(`The policy "${policy.name}" has no setting ${field}. Use ${meant}.`);
+    if (meant)
+      throw new TypeError(`The policy "${policy.name}" has no setting ${field}. Use ${meant}.`);
   }
 }
 

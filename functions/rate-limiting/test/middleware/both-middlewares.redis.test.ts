@@ -43,7 +43,11 @@ function appBehindCheck(...middleware: MiddlewareHandler[]) {
     .get("/", (c) => c.text("served"))
     .onError((error, c) => c.text(error.message, 500));
   const get = async (tenant: string, headers = {}, path = "/") =>
-    await app.request(ORIGIN + path, { headers: withLongDeadline({ ...headers, Tenant: tenant }) }, env);
+    await app.request(
+      ORIGIN + path,
+      { headers: withLongDeadline({ ...headers, Tenant: tenant }) },
+      env,
+    );
   return {
     app,
     get,
@@ -91,7 +95,9 @@ describe.for(Object.entries(LIMITERS))("%s", ([, limiter]) => {
 });
 
 it("lets a limiter name another tenant than the check", async () => {
-  const { get, kv } = appBehindCheck(LIMITERS.rateLimit({ user: fromHeader, tenant: () => "main" }));
+  const { get, kv } = appBehindCheck(
+    LIMITERS.rateLimit({ user: fromHeader, tenant: () => "main" }),
+  );
   await get("north", { Caller: "1" });
   const remaining = async (name: string) => (await kv(name).limiter(POLICY).usage("1")).remaining;
   expect([await remaining("north"), await remaining("main")]).toEqual([1, 0]);
