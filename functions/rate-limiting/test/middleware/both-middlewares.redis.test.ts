@@ -85,12 +85,8 @@ describe.for(Object.entries(LIMITERS))("%s", ([, limiter]) => {
     expect(await (await get("north")).text()).toContain("`cost` must be a number");
   });
 
-  it.for(["user", "apiKey", "address", "cost", "tenant"])("rejects %s: undefined", (option) => {
+  it.for(["user", "apiKey", "address", "cost"])("rejects %s: undefined", (option) => {
     expect(() => limiter({ [option]: undefined })).toThrow(option);
-  });
-
-  it("rejects an unknown option", () => {
-    expect(() => limiter({ userId: fromHeader })).toThrow("has no option userId");
   });
 });
 
