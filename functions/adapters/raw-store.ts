@@ -12,6 +12,7 @@ import type {
 } from "../../shared/client/patterns/key-value/many-keys.ts";
 import type { Entry, KeyOptions } from "../../shared/client/patterns/key-value/methods.ts";
 import {
+  ADAPTER_TEXT_TYPE,
   BYTES_TYPE,
   type Codec,
   type Content,
@@ -62,7 +63,7 @@ export function rawStore(store: AnyStore, name: string): RawStore {
 /** Returns `null` unless the value is a string, an `ArrayBuffer` or a view of one. */
 export function toRawValue(value: unknown): RawValue | null {
   if (typeof value === "string") {
-    return { body: utf8Bytes(value), contentType: "text/plain; charset=utf-8" };
+    return { body: utf8Bytes(value), contentType: ADAPTER_TEXT_TYPE };
   }
   const body = copyBytes(
     ArrayBuffer.isView(value)

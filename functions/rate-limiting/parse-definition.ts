@@ -3,7 +3,7 @@
  * Validates a policy's settings for the middleware, `kv.limiter` and stored policies. It does not import zod, so that a
  * Worker with only the middleware stays small.
  */
-import { isTimeZone } from "../../shared/kernel/time-zone.ts";
+import { abbreviationProblem, isTimeZone } from "../../shared/kernel/time-zone.ts";
 import { EXACT_INTEGER_MAX } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import {
   ALGORITHMS,
@@ -48,7 +48,8 @@ export interface ParsedDefinition {
   readonly issues: readonly SettingIssue[];
 }
 
-export function parseDefinition(input: DefinitionInput): ParsedDefinition {
+/** @param mayBeStored leaves an abbreviated time zone to the caller, who accepts it for a policy that already has it */
+export function parseDefinition(input: DefinitionInput, mayBeStored = false): ParsedDefinition {
   const issues: SettingIssue[] = [];
   const oneOf = <Value>(setting: Setting, values: readonly Value[], fallback?: Value) => {
     const value = input[setting] === undefined ? fallback : input[setting];
@@ -83,6 +84,8 @@ export function parseDefinition(input: DefinitionInput): ParsedDefinition {
     if (typeof timeZone !== "string" || !isTimeZone(timeZone)) {
       issues.push(invalid("timeZone", "an IANA time zone, such as Europe/Berlin or UTC", timeZone));
     }
+    const message = mayBeStored ? undefined : abbreviationProblem(timeZone);
+    if (message) issues.push({ kind: "invalid", setting: "timeZone", message });
     definition = toQuotaDefinition({
       algorithm,
       limit,

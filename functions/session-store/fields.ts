@@ -1,6 +1,6 @@
 import { roundedJson } from "../../shared/kernel/json/lossless-numbers.ts";
 import { measureJson } from "../../shared/kernel/json/measure-json.ts";
-import { jsonValue, warnAboutDroppedContent } from "../../shared/kernel/json/opaque-values.ts";
+import { jsonValue } from "../../shared/kernel/json/opaque-values.ts";
 import { NAME, NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import { JSON_DEPTH_MAX } from "../http/request/json-depth.ts";
 import type { Fields } from "./changes.ts";
@@ -38,7 +38,6 @@ export function encodeFields(values: readonly (readonly [string, unknown])[]): E
 export function fieldJson(field: string, value: unknown): string {
   if (!NAME.test(field)) throw new TypeError(`the field name "${field}" ${NAME_RULE}`);
   const json = stringifyField(field, jsonValue(`the value of the field "${field}"`, value));
-  warnAboutDroppedContent(value, json, `session.${field}`);
   if (json === undefined) throw new TypeError(`the value of the field "${field}" must be JSON`);
   // A request body nests the value inside two objects.
   if (measureJson(json).depth > JSON_DEPTH_MAX - 2) {

@@ -19,7 +19,7 @@ export function corsProblem(value: string): string | null {
   if (origins.length === 0) return `must be an origin, such as ${EXAMPLE}.`;
   const invalidOrigin = origins.find((origin) => !isOrigin(origin));
   if (invalidOrigin === undefined) return null;
-  if (invalidOrigin === "*")
+  if (invalidOrigin.includes("*"))
     return `must list each origin, such as ${EXAMPLE}: * is not allowed with session cookies.`;
   return `must be a list of origins. Write ${suggestOrigin(invalidOrigin)} instead of ${invalidOrigin}.`;
 }

@@ -44,7 +44,9 @@ export function buildClient(
   options: ClientOptions,
   createHeartbeatThread?: typeof newHeartbeatThread,
 ): Client {
-  checkOptions("createClient", options, ["url", "key", "tenant", "fetch"]);
+  // Unlike the `key` of a method, an API key that is undefined selects nothing, and the service asks for one.
+  const { key: _, ...others } = { ...options };
+  checkOptions("createClient", others, ["url", "key", "tenant", "fetch", "deadlineMs"]);
   const { url = "", key, deadlineMs = DEADLINE_MS, fetch = globalFetch } = options;
   const invalid = invalidAddress({ url, key });
   if (invalid) throw new Error(`${invalid.option} ${invalid.rule}`);

@@ -1,6 +1,5 @@
 import { describe, it } from "vitest";
-import { spyOnLog } from "../../local/testing/spy-on-log.ts";
-import { isOriginAllowed } from "./origins.ts";
+import { isOrigin, isOriginAllowed } from "./origins.ts";
 
 const HERE = "http://127.0.0.1:8787/session-store/session";
 const DEPLOYED = "https://api.example/session-store/session";
@@ -15,16 +14,11 @@ describe("a list of origins", () => {
     }
   });
 
-  it("warns once of a wildcard, which matches nothing, and still allows the rest", ({ expect }) => {
-    const warn = spyOnLog("warn");
-    const wildcard = `https://*.${crypto.randomUUID()}.example`;
-    const allows = (origin: string) =>
-      isOriginAllowed([wildcard, "https://app.example"], { origin, url: DEPLOYED });
-    expect([wildcard.replace("*", "pr-1"), "https://app.example"].map(allows)).toEqual([
+  it("cannot have a wildcard, which would match no page", ({ expect }) => {
+    expect(["https://*.shop.example", "https://a.shop.example"].map(isOrigin)).toEqual([
       false,
       true,
     ]);
-    expect(warn.mock.calls.flat()).toEqual([expect.stringContaining(wildcard)]);
   });
 
   it.for([

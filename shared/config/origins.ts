@@ -6,7 +6,6 @@
  * loopback address, so it has no effect on a deployed Worker.
  */
 import { asRecord } from "../kernel/as-record.ts";
-import { warnOnce } from "../kernel/warnings.ts";
 
 export const LOCALHOST = "localhost";
 
@@ -16,16 +15,11 @@ export const LOCALHOST = "localhost";
  */
 const LOOPBACK_URL = /^https?:\/\/(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?(?:\/|$)/;
 
-/** Whether the list allows a page from `origin` to call `url`. An entry with a wildcard matches no page, and is logged once. */
+/** Whether the list allows a page from `origin` to call `url`. */
 export function isOriginAllowed(
   origins: readonly string[],
   { origin, url }: { readonly origin: string; readonly url: string },
 ): boolean {
-  for (const wildcard of origins.filter((entry) => entry.includes("*"))) {
-    warnOnce(
-      `The allowed origin "${wildcard}" matches no page, because wildcards are not supported there. List each origin in full, like https://host.`,
-    );
-  }
   if (origins.includes(origin)) return true;
   return origins.includes(LOCALHOST) && LOOPBACK_URL.test(origin) && LOOPBACK_URL.test(url);
 }
@@ -42,7 +36,9 @@ export function parseOrigins(text: string): string[] {
     .map(normalizeOrigin);
 }
 
+/** False for a wildcard, as in `https://*.shop.example`, which is a valid URL but would match no page. */
 export function isOrigin(text: string): boolean {
+  if (text.includes("*")) return false;
   return text === LOCALHOST || (URL.canParse(text) && new URL(text).origin === text);
 }
 

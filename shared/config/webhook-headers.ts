@@ -1,8 +1,8 @@
 /**
  * @module
- * Reads the `headers` of an entry in WEBHOOKS. An unusable header is skipped, because a malformed WEBHOOKS would stop
- * every consumer. The values are secrets, so no warning includes one.
+ * Validates the `headers` of an entry in WEBHOOKS. The values are secrets, so no error includes one.
  */
+import * as z from "zod";
 
 /** A token (RFC 9110, section 5.6.2). */
 const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
@@ -27,31 +27,27 @@ const RESERVED_HEADERS = [
   "upgrade",
 ];
 
-interface ParsedHeaders {
-  /** The usable headers, with lowercase names. */
-  readonly headers: Readonly<Record<string, string>>;
-  readonly warnings: readonly string[];
-}
-
-export function parseWebhookHeaders(input: unknown = {}): ParsedHeaders {
-  if (typeof input !== "object" || input === null || Array.isArray(input)) {
-    return {
-      headers: {},
-      warnings: ["headers is ignored: it must be an object that maps names to values."],
+/** Returns the headers with lowercase names. */
+export const WebhookHeaders: z.ZodType<Readonly<Record<string, string>>> = z
+  .unknown()
+  .optional()
+  .transform((input = {}, context) => {
+    const reject = (message: string) => {
+      context.addIssue({ code: "custom", message });
+      return z.NEVER;
     };
-  }
-  const headers = new Map<string, string>();
-  const warnings: string[] = [];
-  for (const [index, [given, value]] of Object.entries(input).entries()) {
-    const name = given.toLowerCase();
-    const skip = (reason: string) => warnings.push(`headers.${given} is not sent: ${reason}.`);
-    // An invalid name may be a whole header line, with its value.
-    if (!HEADER_NAME.test(given))
-      warnings.push(`entry ${index + 1} of headers is not sent: it has an invalid name.`);
-    else if (RESERVED_HEADERS.includes(name)) skip("that name is reserved");
-    else if (headers.has(name)) skip("it is listed twice");
-    else if (typeof value === "string" && HEADER_VALUE.test(value)) headers.set(name, value);
-    else skip("its value must be a string of printable ASCII characters, on one line");
-  }
-  return { headers: Object.fromEntries(headers), warnings };
-}
+    if (typeof input !== "object" || input === null || Array.isArray(input))
+      return reject("it must be an object that maps names to values");
+    const headers = new Map<string, string>();
+    for (const [index, [given, value]] of Object.entries(input).entries()) {
+      const name = given.toLowerCase();
+      // An invalid name may be a whole header line, with its value.
+      if (!HEADER_NAME.test(given)) return reject(`entry ${index + 1} has an invalid name`);
+      if (RESERVED_HEADERS.includes(name)) return reject(`${given} is reserved. Remove it`);
+      if (headers.has(name)) return reject(`${given} is listed twice`);
+      if (typeof value !== "string" || !HEADER_VALUE.test(value))
+        return reject(`${given} must be a string of printable ASCII characters, on one line`);
+      headers.set(name, value);
+    }
+    return Object.fromEntries(headers);
+  });

@@ -21,6 +21,29 @@ export function isTimeZone(name: string): boolean {
   }
 }
 
+/** Three letters, unless the IANA database has that name. */
+const NON_IANA_NAME = /^(?!(UTC|UCT|GMT|[CEMW]ET|[EHM]ST|PRC|RO[CK])$)[A-Z]{3}$/i;
+
+/**
+ * For a name that `Intl` accepts although it is no IANA name, returns the zone that it takes it for. That is rarely the
+ * intended one: `BST` is Bangladesh, not British Summer Time. Nothing is created with such a name, but what is already stored
+ * with one stays in that zone.
+ */
+export function resolveAbbreviation(timeZone: unknown): string | undefined {
+  if (typeof timeZone !== "string" || !NON_IANA_NAME.test(timeZone) || !isTimeZone(timeZone))
+    return undefined;
+  return new Intl.DateTimeFormat("en-US", { timeZone }).resolvedOptions().timeZone;
+}
+
+/** The rest of a sentence that rejects such a name, or undefined for any other. */
+export function abbreviationProblem(timeZone: unknown): string | undefined {
+  const zone = resolveAbbreviation(timeZone);
+  return (
+    zone &&
+    `must be an IANA time zone, such as Europe/London. ${timeZone} is not one, and would mean ${zone}`
+  );
+}
+
 /** Returns a time zone's UTC offset at the given time, in milliseconds. */
 type OffsetAt = (atMs: number) => number;
 

@@ -4,17 +4,18 @@
  * stored unchanged. A value with metadata gets a special content type, and is prefixed with the metadata as one line of
  * JSON.
  */
+
 import {
   METADATA_BYTES_MAX,
   METADATA_CONTENT_TYPE,
+  METADATA_END,
 } from "../../../shared/client/patterns/key-value/value-codec.ts";
+import { jsonValue } from "../../../shared/kernel/json/opaque-values.ts";
 import { type RawValue, utf8Bytes, utf8String } from "../raw-store.ts";
-
-const NEWLINE = 0x0a;
 
 export function encodeMetadata(metadata: unknown): Uint8Array | null {
   if (metadata === undefined || metadata === null) return null;
-  const json = utf8Bytes(JSON.stringify(metadata) ?? "null");
+  const json = utf8Bytes(JSON.stringify(jsonValue("metadata", metadata)));
   if (json.length > METADATA_BYTES_MAX) {
     throw new RangeError(
       `metadata must be at most ${METADATA_BYTES_MAX} bytes of JSON, but has ${json.length}.`,
@@ -26,7 +27,7 @@ export function encodeMetadata(metadata: unknown): Uint8Array | null {
 export function attachMetadata(value: RawValue, json: Uint8Array | null): RawValue {
   if (json === null) return value;
   const body = new Uint8Array(json.length + 1 + value.body.length);
-  body.set([...json, NEWLINE]);
+  body.set([...json, METADATA_END]);
   body.set(value.body, json.length + 1);
   return { body, contentType: METADATA_CONTENT_TYPE };
 }
@@ -38,7 +39,7 @@ export function splitMetadata(
 ): { bytes: RawValue["body"]; metadata: unknown } {
   const { body } = stored;
   if (stored.contentType !== METADATA_CONTENT_TYPE) return { bytes: body, metadata: null };
-  const end = body.indexOf(NEWLINE) + 1;
+  const end = body.indexOf(METADATA_END) + 1;
   try {
     return { bytes: body.subarray(end), metadata: JSON.parse(utf8String(body.subarray(0, end))) };
   } catch {

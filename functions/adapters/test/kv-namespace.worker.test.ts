@@ -104,12 +104,35 @@ describe("kvNamespace", () => {
     expect(await namespace.get("bob", "json")).toEqual({ theme: "light" });
   });
 
-  it("converts a key to a string as Workers KV does, but does not store undefined", async ({
-    expect,
-  }) => {
+  it("throws for a key, value or option that it would lose", async ({ expect }) => {
     const namespace = kvNamespace(newStore());
-    expect(await namespace.get(null as never)).toBeNull();
+    for (const key of [null, undefined, {}, Promise.resolve("a")] as never[]) {
+      const { get, getWithMetadata, put, delete: remove } = namespace;
+      for (const call of [get(key), get([key]), getWithMetadata(key), put(key, "1"), remove(key)])
+        await expect(call).rejects.toMatchObject({ code: "bad_path" });
+    }
     await expect(namespace.put("a", undefined as never)).rejects.toThrow("must be a string");
+    const metadata = { tags: new Set() };
+    await expect(namespace.put("a", "1", { metadata })).rejects.toThrow("this Set at tags");
+    for (const options of [{ ifAbsent: true }, { nx: true }, { ttl: 60 }] as object[])
+      await expect(namespace.put("a", "1", options)).rejects.toThrow("has no option");
+    expect((await namespace.list()).keys).toEqual([]);
+    // As unstorage's driver for Workers KV calls it.
+    await namespace.put("a", "1", { ttl: 60, expirationTtl: 60, tags: [] } as object);
+    expect((await namespace.list({ prefix: undefined as never })).keys).toHaveLength(1);
+  });
+
+  it("has metadata that the store's reads omit, and `update` does not drop", async ({ expect }) => {
+    const store = newStore();
+    const namespace = kvNamespace(store);
+    await namespace.put("acme", '["ann"]', { metadata: { plan: "pro" } });
+    expect([await store.get("acme"), ...(await store.getMany(["acme"]))]).toEqual([
+      ["ann"],
+      ["ann"],
+    ]);
+    await expect(store.update("acme", () => ["bob"])).rejects.toThrow("metadata");
+    const stored = await namespace.getWithMetadata("acme", "json");
+    expect(stored).toMatchObject({ value: ["ann"], metadata: { plan: "pro" } });
   });
 
   it("takes only a store", ({ expect }) => {

@@ -1,6 +1,5 @@
 import { createStorage } from "unstorage";
 import { describe, it } from "vitest";
-import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { newName, TRANSPORTS } from "../../library/test/transports.ts";
 import storeDriver from "../unstorage/index.ts";
 
@@ -108,10 +107,21 @@ describe.for(Object.entries(TRANSPORTS))("the unstorage driver %s", ([, transpor
   });
 });
 
-it("the unstorage driver logs the options that it ignores", async ({ expect }) => {
-  const warn = spyOnLog("warn");
+it("the unstorage driver takes other drivers' options, but no guard or expiry that it would ignore", async ({
+  expect,
+}) => {
   const store = TRANSPORTS["in a Worker"]().store(newName());
   const storage = createStorage({ driver: storeDriver({ store }) });
-  await storage.setItem("a", 1, { ttlMs: 60_000, expiration: Date.now() });
-  expect(warn.mock.calls.join()).toMatch(/has no option ttlMs.*ignores expiration unless/);
+  for (const options of [
+    { ttlMs: 60_000 },
+    { expiration: Date.now() },
+    { nx: true },
+    { ifVersion: undefined },
+  ])
+    await expect(storage.setItem("a", 1, options)).rejects.toThrow(Object.keys(options)[0]);
+  expect(await storage.getKeys()).toEqual([]);
+  await storage.setItem("a", 1, { ttl: 60, maxAge: 60, headers: {}, access: "public" });
+  expect(await storage.getItem("a", { type: "text" })).toBe(1);
+  await storage.removeItem("a", { removeMeta: true });
+  expect(await storage.getKeys()).toEqual([]);
 });

@@ -2,9 +2,11 @@
  * @module
  * `edge-kv-patterns/unstorage`: an unstorage driver for `kv.store`. It declares its own types, so that it needs no dependency.
  */
-import { checkOptions, rejectConditions } from "../../../shared/client/methods/unknown-options.ts";
+import {
+  checkOptions,
+  rejectIgnoredGuards,
+} from "../../../shared/client/methods/unknown-options.ts";
 import { KvError } from "../../../shared/client/problem.ts";
-import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { LIMITS } from "../../../shared/limits.ts";
 import { type AnyStore, type RawValue, rawStore, toRawValue, utf8String } from "../raw-store.ts";
 
@@ -57,10 +59,7 @@ function workersKvTtl(options: ItemOptions | undefined): number | undefined {
   // An item whose time has passed expires at once.
   if (seconds * 1_000 <= LIMITS.ttlMs) return Math.max(seconds, 0.001);
   const name = expirationTtl ? "expirationTtl" : "expiration";
-  warnOnce(
-    `The unstorage driver ignores ${name} unless it is in seconds and at most 366 days away.`,
-  );
-  return undefined;
+  throw new RangeError(`${name} must be in seconds, and at most 366 days away.`);
 }
 
 /**
@@ -81,8 +80,7 @@ export default function storeDriver(options: StoreDriverOptions): StoreDriver {
     if (content === null) {
       throw new TypeError("setItemRaw takes a string or bytes. Use setItem for other values.");
     }
-    rejectConditions("The unstorage driver's setItem", itemOptions);
-    checkOptions("The unstorage driver's setItem", itemOptions, ITEM_OPTIONS);
+    rejectIgnoredGuards("The unstorage driver's setItem", itemOptions, ITEM_OPTIONS);
     // As in unstorage's own drivers, 0 means no expiry.
     const ttl = workersKvTtl(itemOptions) ?? itemOptions?.ttl ?? options.ttl ?? 0;
     try {
@@ -120,7 +118,7 @@ export default function storeDriver(options: StoreDriverOptions): StoreDriver {
     setItem: write,
     setItemRaw: write,
     async removeItem(key, itemOptions?: unknown) {
-      rejectConditions("The unstorage driver's removeItem", itemOptions);
+      rejectIgnoredGuards("The unstorage driver's removeItem", itemOptions);
       await store().delete(key);
     },
     async getKeys(prefix = "") {

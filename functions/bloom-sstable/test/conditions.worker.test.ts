@@ -23,7 +23,7 @@ describe("a batch with conditions", () => {
       const added = async (key: string, more: number) => {
         const old = await bank.entry<number>(key);
         return {
-          put: { key, value: (old?.value ?? 0) + more, ifVersion: old?.version, ifAbsent: !old },
+          put: { key, value: (old?.value ?? 0) + more, ifUnchanged: old },
         };
       };
       try {

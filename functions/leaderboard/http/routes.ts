@@ -6,13 +6,15 @@
 import { assert } from "../../../shared/kernel/assert.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
+import { abbreviationProblem } from "../../../shared/kernel/time-zone.ts";
 import { endpoint } from "../../http/endpoint.ts";
+import { invalid } from "../../http/problems/common-problems.ts";
 import type { ErrorReply } from "../../http/problems/problem.ts";
 import { empty, json } from "../../http/reply.ts";
 import type { Board } from "../board-config.ts";
 import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { decodePosition, encodePosition, listBoards } from "../board-list.ts";
-import { readBoard } from "../context.ts";
+import { type LeaderboardContext, readBoard } from "../context.ts";
 import type { RankingEntry } from "../entries.ts";
 import { removeMember, setMetadata } from "../members.ts";
 import type { RankingChoice } from "../open-rankings.ts";
@@ -129,7 +131,11 @@ export const leaderboardRoutes = [
   endpoint("PUT /boards/{board}", PUT_BOARD, async (call) => {
     const { board } = call.params;
     const requested = toDefinition(call.body);
-    const created = await createBoard(createContext(call), board, requested);
+    const context = createContext(call);
+    const message = abbreviationProblem(requested.timeZone);
+    if (message && (await readStoredBoard(context, board))?.timeZone !== requested.timeZone)
+      return invalid("bad_body", [{ at: "body.timeZone", message }]);
+    const created = await createBoard(context, board, requested);
     switch (created.kind) {
       case "created":
         return json(toBoardJson(board, created.board), 201);
@@ -141,10 +147,7 @@ export const leaderboardRoutes = [
   }),
   endpoint("GET /boards/{board}", GET_BOARD, async (call) => {
     const { board } = call.params;
-    const context = createContext(call);
-    const result = await attemptRead(context.attempts, (timeoutMs) =>
-      readBoard(context, board, { timeoutMs }),
-    );
+    const result = await readStoredBoard(createContext(call), board);
     return result === null ? reject("no_such_board") : json(toBoardJson(board, result), 200);
   }),
   endpoint("POST /boards/{board}/reset", RESET, async (call) => {
@@ -218,4 +221,8 @@ function toEndsAtJson({ endsAtMs }: PeriodEnd) {
 function toEntryJson({ rank, member, score, metadata }: RankingEntry) {
   if (metadata === null) return { rank, member, score };
   return { rank, member, score, metadata: parseExactly(metadata) };
+}
+
+function readStoredBoard(context: LeaderboardContext, board: string): Promise<Board | null> {
+  return attemptRead(context.attempts, (timeoutMs) => readBoard(context, board, { timeoutMs }));
 }

@@ -12,7 +12,6 @@ describe.for(Object.entries(TRANSPORTS))("an option that cannot be sent, %s", ([
     ["a Japanese idempotency key", { idempotencyKey: "注文-1" }, "header.Idempotency-Key"],
     ["an idempotency key of two lines", { idempotencyKey: "a\nb" }, "header.Idempotency-Key"],
     ["an empty idempotency key", { idempotencyKey: "" }, "header.Idempotency-Key"],
-    ["an idempotency key that is NaN", { idempotencyKey: Number.NaN }, "header.Idempotency-Key"],
     ["a long idempotency key", { idempotencyKey: "x".repeat(129) }, "header.Idempotency-Key"],
     ["a version of two lines", { ifVersion: "1\n2" }, "header.If-Match"],
     ["a Japanese version", { ifVersion: "一" }, "header.If-Match"],

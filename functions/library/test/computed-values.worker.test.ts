@@ -141,7 +141,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       "body.scores.0.member",
       () => board.submitAll([{ member: "", score: 1 }]),
     ],
-    ["options has", "query", () => board.top({ limt: 1 } as never)],
+    ["limit must be", "query.limit", () => board.top({ limit: 0 })],
   ])("names the argument in an error: %s", async ([start, at, call], { expect }) => {
     const { message, code, detail, errors } = Object(await call().catch((error: unknown) => error));
     expect([detail.slice(0, start.length), errors?.[0].at]).toEqual([start, at]);

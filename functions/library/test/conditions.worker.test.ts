@@ -1,7 +1,5 @@
 /** @module `ifUnchanged`, a batch's `checks`, and the mistakes with conditions, values and keys that would lose data. */
-import { beforeEach, describe, it } from "vitest";
-import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
-import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
+import { describe, it } from "vitest";
 import { restoreVersion } from "../../../shared/protocols/records/restore-version.ts";
 import type { BatchKey, BatchOperation, KvError, Values } from "../index.ts";
 import { BOARD, newName, POLICY, TRANSPORTS } from "./transports.ts";
@@ -17,16 +15,6 @@ const outcome = (call: Promise<unknown>) =>
     ({ code }: KvError) => code,
   );
 const put = (key: string, fields: object = {}) => ({ put: { key, value: 1, ...fields } });
-
-let warnings: string[];
-
-beforeEach(() => {
-  warnings = [];
-  isolateWide("warnings@1", () => new Set()).clear();
-  spyOnLog("warn").mockImplementation((line) => void warnings.push(line));
-});
-
-const logged = (text: string) => warnings.filter((line) => line.includes(text)).length;
 
 describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
   const kv = transport();
@@ -88,32 +76,9 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       const add = (amount: number) => values.update<number>(key, (sum) => (sum ?? 0) + amount);
       const [, failed] = await Promise.allSettled([5, Number.NaN, 2].map(add));
       expect(failed).toMatchObject({ reason: expect.any(TypeError) });
-      expect([await values.get(key), logged("ifVersion"), logged("NaN")]).toEqual([7, 0, 0]);
-    });
-
-    it("rejects a null prefix, and logs an object as a key", async ({ expect }) => {
-      expect(await outcome(values.list({ prefix: NULL }))).toBe("bad_query");
-      for (const key of [["secret"], { id: "secret" }]) await outcome(values.get(key as never));
-      expect([logged("as a key"), logged("secret")]).toEqual([1, 0]);
+      expect(await values.get(key)).toBe(7);
     });
   });
-
-  it.for(
-    Object.entries<(options: { prefix?: string | undefined }) => Promise<unknown>>({
-      list: (options) => kv.store(newName()).list(options),
-      stores: (options) => kv.stores(options),
-      topics: (options) => kv.topics(options),
-      leaderboards: (options) => kv.leaderboards(options),
-    }),
-  )(
-    "logs prefix: undefined in %s once, but not an omitted one",
-    async ([name, list], { expect }) => {
-      for (const options of [{}, { prefix: "" }]) await list(options);
-      expect(logged("prefix")).toBe(0);
-      for (const _ of [1, 2]) await list({ prefix: undefined });
-      expect(logged(`${name} got prefix: undefined`)).toBe(1);
-    },
-  );
 
   it("takes * as a wildcard in a batch's ifVersion, but not in ifUnchanged", async ({ expect }) => {
     const store = kv.store(newName());
@@ -141,25 +106,9 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     });
     expect(error).toBeUndefined();
     for (const name of ["start", "end"]) {
-      await expect(store.list({ [name]: null })).rejects.toThrow(`bad_query: ${name} must be`);
+      await expect(store.list({ [name]: null })).rejects.toThrow(`got ${name}: null`);
     }
   });
-
-  it.for([
-    ["check", "checks"],
-    ["Checks", "checks"],
-    ["increment", "increments"],
-  ] as const)(
-    "writes nothing with the option %s, and names %s",
-    async ([wrong, right], { expect }) => {
-      const store = kv.store(newName());
-      const guard = { key: USER };
-      for (const options of [{ [wrong]: guard }, { [wrong]: [guard], [right]: [] }]) {
-        await expect(store.batch([put("a")], options)).rejects.toThrow(`${wrong}. Use ${right}.`);
-      }
-      await store.batch([put("a", { ifAbsent: true })], { [wrong]: null });
-    },
-  );
 
   describe("a check", () => {
     it("guards a batch without writing its key", async ({ expect }) => {
@@ -230,10 +179,9 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       const valid = { key: USER, ifAbsent: true };
       expect(await outcome(store.batch([], { checks: [valid] }))).toBe("bad_body");
       for (const checks of [
-        [{ key: USER, ifVersion: undefined }],
+        [{ key: USER }],
         [{ key: USER, ifAbsent: false }],
         [{ ...valid, ifVersion: "1" }],
-        [NULL],
         valid as never,
         Array(1_000).fill(valid),
       ]) {
@@ -271,16 +219,7 @@ describe("a mistake", () => {
         expect(await outcome(write(key, { ifUnchanged: entry, ...second }))).toBe("bad_query");
       }
       expect(await outcome(write(key, { ifUnchanged: null }))).toBe(FAILED);
-      await write(key, { ifUnchanged: entry, ifVersion: undefined, ifAbsent: false });
-      expect(warnings).toEqual([]);
-    });
-
-    it("is logged once for an undefined ifVersion", async ({ expect }) => {
-      const key = newName();
-      await write(key, { ifVersion: undefined, ifAbsent: true });
-      expect(logged("ifVersion")).toBe(0);
-      for (const _ of [1, 2]) await write(key, { ifVersion: undefined });
-      expect(logged("ifVersion")).toBe(1);
+      await write(key, { ifUnchanged: entry });
     });
   });
 
@@ -314,51 +253,9 @@ describe("a mistake", () => {
       [[put(key), { delete: guard }]],
       [[put(key), put(key)], [guard]],
     ];
-    for (const [operations, checks] of batches) {
+    for (const [operations, checks = []] of batches) {
       expect(await outcome(store.batch(operations, { checks }))).toBe("bad_body");
     }
     await store.batch([put(key, guard), put("b"), put("b")], { checks: [guard] });
-    expect(warnings).toEqual([]);
-  });
-
-  it("is logged once if two puts of a key have another condition", async ({ expect }) => {
-    const operations = [1, 2].map((value) => put("twice", { value, ifAbsent: true }));
-    await kv.request("POST /bloom-sstable/stores/{store}/batch", {
-      path: { store: newName() },
-      body: { operations },
-    });
-    expect(logged("two conditional puts")).toBe(1);
-    await store.batch(operations);
-    expect([await store.get("twice"), warnings.length]).toEqual([2, 1]);
-  });
-
-  it.for(
-    Object.entries<(value: unknown) => Promise<unknown>>({
-      set: (value) => store.set("a", value),
-      update: (value) => store.update("a", () => value),
-      batch: (value) => store.batch([put("a", { value })]),
-      items: (value) => kv.items.set(newName(), value),
-      cached: (value) => kv.cached(newName(), () => value),
-      send: (payload) => kv.topic(newName()).send(payload),
-      submit: (metadata) => kv.leaderboard(newName(), BOARD).submit("a", 1, { metadata }),
-    }),
-  )("is logged once per kind if %s stores it as null", async ([, write], { expect }) => {
-    await write({ optional: undefined, none: null, date: new Date(0) });
-    expect(logged("as null")).toBe(0);
-    await write(Number.POSITIVE_INFINITY);
-    await write({ a: Number.NaN, b: [{ c: Number.NaN }, undefined] });
-    await write({ endsAt: new Date("soon"), times: [new Date("later")] });
-    expect(["Infinity", "NaN", "undefined", "Invalid Date"].map(logged)).toEqual([1, 1, 1, 1]);
-  });
-
-  it.for(
-    Object.entries<(key: string) => Promise<unknown>>({
-      set: (key) => store.set(key, undefined),
-      update: (key) => store.update(key, () => {}),
-    }),
-  )("is logged if %s gets no value", async ([, write], { expect }) => {
-    const key = newName();
-    await write(key);
-    expect([(await store.entry(key))?.value, logged("undefined")]).toEqual([null, 1]);
   });
 });

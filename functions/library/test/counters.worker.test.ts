@@ -18,7 +18,11 @@ const METHODS = {
   increment: (store: Store, options: IncrementOptions): Promise<unknown> =>
     store.increment(KEY, options),
   batch: (store: Store, { idempotencyKey, held, ...fields }: IncrementOptions): Promise<unknown> =>
-    store.batch([], { idempotencyKey, held, increments: [{ key: KEY, ...fields }] }),
+    store.batch([], {
+      ...(idempotencyKey && { idempotencyKey }),
+      ...(held && { held }),
+      increments: [{ key: KEY, ...fields }],
+    }),
 };
 
 const orCode = (call: Promise<unknown>) => call.catch(({ code }: KvError) => code);
@@ -63,7 +67,7 @@ describe.for(Object.entries(TRANSPORTS))("a counter %s", ([, transport]) => {
       ["4", TAKE, { code: "not_a_number", problem: { key: KEY } }],
       [4, { min: 6, max: 5 }, { code: "bad_body" }],
       [4, { max: Number.NaN }, { code: "bad_body" }],
-      [4, { by: -5, minimum: 0 }, { code: "bad_body" }],
+      [4, { by: -5, minimum: 0 }, { code: "bad_query" }],
     ] as const)("leaves %j unchanged by %o", async ([value, options, error], { expect }) => {
       const store = await storeWith(value);
       const before = await store.entry(KEY);
@@ -134,8 +138,8 @@ describe.for(Object.entries(TRANSPORTS))("a counter %s", ([, transport]) => {
     ["increments[0].key must appear only once", [{ key: KEY }]],
     ["increments[1].key must appear only once", [{ key: "a" }, { key: "a" }]],
     ["1000 items in total", Array.from({ length: 1_000 }, (_, index) => ({ key: `${index}` }))],
-    ["increments must be", { key: "a" }],
-    ["increments[0]", [null]],
+    ["increments needs an array", { key: "a" }],
+    ["not null", [null]],
   ])("rejects a batch with: %s", async ([detail, increments], { expect }) => {
     const store = await storeWith(1);
     const options = { increments: increments as BatchIncrement[] };

@@ -26,8 +26,11 @@ afterAll(() => void vi.restoreAllMocks());
 
 interface Options {
   readonly deadlineMs: number;
-  readonly idempotencyKey?: string | undefined;
+  readonly idempotencyKey?: string;
 }
+
+const retryOf = ({ idempotencyKey }: Partial<KvError>) =>
+  idempotencyKey ? { idempotencyKey } : {};
 
 interface Write {
   /** Increments the counted value by one. */
@@ -96,7 +99,7 @@ describe.concurrent.for(Object.entries(TRANSPORTS))(
         let error: Partial<KvError> = {};
         // On a stalled machine, the deadline can pass before anything is sent.
         do {
-          const options = { deadlineMs: 2_000, idempotencyKey: error.idempotencyKey };
+          const options = { deadlineMs: 2_000, ...retryOf(error) };
           error = Object(await write(kv, name, options).catch((thrown) => thrown));
         } while (losing.get(name) === 0 && error.retryable);
         expect(error).toMatchObject({
@@ -106,7 +109,7 @@ describe.concurrent.for(Object.entries(TRANSPORTS))(
         expect(losing.get(name)).toBeGreaterThan(0);
         losing.delete(name);
         if (error.outcome === "not_applied") expect(await count(kv, name)).toBe(before);
-        await write(kv, name, { deadlineMs: 50_000, idempotencyKey: error.idempotencyKey });
+        await write(kv, name, { deadlineMs: 50_000, ...retryOf(error) });
         expect(await count(kv, name)).toBe(Number(before) + 1);
       },
     );

@@ -186,7 +186,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, connect]) => {
       const pages = listing.list(kv, options);
       options.prefix = newName();
       expect(new Set((await all(pages)).map(({ name }) => name))).toEqual(new Set(names));
-      await expect(listing.list(kv, { prefix: 1 as never })).rejects.toThrow("prefix must be");
+      await expect(listing.list(kv, { prefix: {} as never })).rejects.toThrow("prefix must be");
     },
   );
 

@@ -39,7 +39,6 @@ describe.for(Object.entries(TRANSPORTS))("concurrent updates %s", ([, connect]) 
   it.for(
     Object.entries<unknown>({
       "nested too deeply": JSON.parse("[".repeat(129) + "]".repeat(129)),
-      "not JSON": Symbol(),
     }),
   )("neither see nor hide an item that is %s", async ([, invalid], { expect }) => {
     const { items } = connect();

@@ -44,7 +44,7 @@ const leaderboard: Story = async (kv, name) => {
     idempotencyKey: "match-1",
   });
   await refused(board.submit("ada", 0.5), { code: "score_range" });
-  await refused(board.submit("ada", 1, { tag: 1 } as never), { code: "bad_body" });
+  await refused(board.submit("ada", 1, { tag: 1 } as never), { code: "bad_query" });
   await refused(board.submit("ada", 1, { idempotencyKey: "a b" }), { code: "bad_header" });
   await refused(board.top({ limit: 0 }), { code: "bad_query", errors: [{ at: "query.limit" }] });
   await refused(all(board.top({ window: "daily" })), { code: "no_such_window" });
@@ -52,7 +52,7 @@ const leaderboard: Story = async (kv, name) => {
   await refused(kv.leaderboard(name, BOARD).top(), { code: "board_differs" });
   expect(await board.setMetadata("bo", { nickname: "Bo" })).toEqual({ applied: true });
   expect(await board.setMetadata("cy", null)).toEqual({ applied: false });
-  await refused(board.setMetadata("bo", undefined), { code: "bad_body" });
+  await refused(board.setMetadata("bo", undefined), { name: "TypeError" });
   expect((await board.among(["bo"])).entries).toMatchObject([{ metadata: { nickname: "Bo" } }]);
   const listed = await all(kv.leaderboards({ prefix: name }));
   expect(new Set(listed.map((one) => one.name))).toEqual(new Set([name]));

@@ -3,10 +3,8 @@ import { Hono } from "hono";
 import { beforeEach, describe, it } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { rateLimit } from "../../rate-limiting/index.ts";
-import { fieldJson } from "../../session-store/fields.ts";
-import { session } from "../../session-store/index.ts";
 import { type Kv, patterns, type Values } from "../index.ts";
-import { all, BOARD, newName, POLICY, TRANSPORTS } from "./transports.ts";
+import { all, newName, TRANSPORTS } from "./transports.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -20,138 +18,6 @@ beforeEach(() => {
 const logged = (text: string) => warnings.filter((line) => line.includes(text)).length;
 
 const expiring = (kv: Kv): Values[] => [kv.store(newName()), kv.ring, kv.quorum, kv.shards];
-
-describe("a value whose content JSON drops", () => {
-  const kv = TRANSPORTS["in a Worker"]();
-  it.for(
-    Object.entries<(value: unknown) => Promise<unknown>>({
-      set: (value) => kv.store(newName()).set("a", value),
-      update: (value) => kv.store(newName()).update("a", () => value),
-      items: (value) => kv.items.set(newName(), value),
-      batch: (value) => kv.store(newName()).batch([{ put: { key: "a", value } }]),
-      cached: (value) => kv.cached(newName(), () => value),
-      send: (payload) => kv.topic(newName()).send(payload),
-      sendAll: (payload) => kv.topic(newName()).sendAll([{ payload }]),
-      submit: (metadata) => kv.leaderboard(newName(), BOARD).submit("a", 1, { metadata }),
-      submitAll: (metadata) =>
-        kv.leaderboard(newName(), BOARD).submitAll([{ member: "a", score: 1, metadata }]),
-      session: async (value) => fieldJson("a", value),
-    }),
-  )("is rejected by %s, and logged if it is nested", async ([, write], { expect }) => {
-    for (const value of [new Map([[1, 2]]), new Blob(["a"]), new Response("a")]) {
-      await expect(write(value)).rejects.toThrow(`cannot hold this ${value.constructor.name}`);
-    }
-    const field = newName();
-    await write({ [field]: new Set([1]) });
-    expect(logged(`${field} is stored as {}`)).toBe(1);
-  });
-
-  it("includes an ArrayBuffer where only JSON can be stored", async ({ expect }) => {
-    const bytes = new ArrayBuffer(1);
-    for (const write of [
-      () => kv.items.set(newName(), bytes),
-      () => kv.cached(newName(), () => bytes),
-      () => kv.topic(newName()).send(bytes),
-      () => kv.topic(newName()).sendAll([{ payload: bytes }]),
-      () => kv.leaderboard(newName(), BOARD).submit("a", 1, { metadata: bytes }),
-      async () => fieldJson("a", bytes),
-    ]) {
-      await expect(write()).rejects.toThrow("cannot hold this ArrayBuffer");
-    }
-  });
-});
-
-describe("an unknown option", () => {
-  const kv = TRANSPORTS["in a Worker"]();
-  const store = kv.store(newName());
-
-  it.for<[name: string, ours: string, call: (options: object) => Promise<unknown>]>([
-    ["expirationTtl", "ttlMs", (options) => store.set("a", 1, options)],
-    ["expiresInMs", "ttlMs", (options) => store.set("a", 1, options)],
-    ["expiration_ttl", "ttlMs", (options) => store.set("a", 1, options)],
-    ["ttlSec", "ttlMs", (options) => store.set("a", 1, options)],
-    ["timeToLive", "ttlMs", (options) => store.set("a", 1, options)],
-    ["maxAgeMs", "ttlMs", (options) => kv.cached(newName(), () => 1, options)],
-    ["NX", "ifAbsent", (options) => store.set("a", 1, options)],
-    ["keepTtl", "update", (options) => store.set("a", 1, options)],
-    ["ifMatch", "ifVersion", (options) => store.delete("a", options)],
-    ["ex", "ttlMs", (options) => store.update("a", () => 1, options)],
-    ["px", "ttlMs", (options) => store.increment("a", options)],
-    ["ex", "ttlMs", (options) => store.batch([{ put: { key: "a", value: 1, ...options } }])],
-    [
-      "ttlMs",
-      "ttlMs in each",
-      (options) => store.batch([{ put: { key: "a", value: 1 } }], options),
-    ],
-    ["ttl", "ttlMs", (options) => kv.cached(newName(), () => 1, options)],
-    ["ttl", "ttlMs", (options) => kv.lock(newName(), () => 1, options)],
-  ])("is rejected if it is %s, in favor of %s", async ([name, ours, call], { expect }) => {
-    await expect(call({ [name]: 60 })).rejects.toThrow(`no option ${name}. Use ${ours}`);
-    expect(await store.get("a")).toBeNull();
-  });
-
-  it("is accepted by a batch unless an operation would lose it", async ({ expect }) => {
-    const shared = { ttlMs: 60_000, ifAbsent: true, deadlineMs: 20_000 };
-    const own = kv.store(newName());
-    const put = { key: "a", value: 1, ttlMs: shared.ttlMs, ifAbsent: true };
-    const lacking = [{ put }, { put: { key: "b", value: 2, ttlMs: 1 } }];
-    await expect(own.batch(lacking, shared)).rejects.toThrow("Use ifAbsent in each operation");
-    const conditional: object = { ifVersion: "1" };
-    await expect(own.batch([{ delete: { key: "a" } }], conditional)).rejects.toThrow("ifVersion");
-    await own.batch([{ put }, { delete: { key: "b" } }], shared);
-    expect(await own.entry("a")).toMatchObject({ value: 1, expiresInMs: expect.any(Number) });
-  });
-
-  it("is otherwise logged once, also if the equivalent option is set", async ({ expect }) => {
-    const name = newName();
-    const options: object = { [name]: 1, ttl: 60, ttlMs: 60_000 };
-    for (const key of ["b", "c"]) await store.set(key, 1, options);
-    await store.get("b", options);
-    await kv.limiter({ ...POLICY, name }).usage("ann", options);
-    expect([logged(`set has no option ${name}`), logged(name)]).toEqual([1, 3]);
-  });
-
-  it("is rejected by increment, which does not log that it is ignored", async ({ expect }) => {
-    const name = newName();
-    const options: object = { [name]: 1 };
-    await expect(store.increment("n", options)).rejects.toThrow(name);
-    expect(logged(name)).toBe(0);
-  });
-
-  it("is logged by the middlewares and by `patterns`", ({ expect }) => {
-    const name = newName();
-    const options: object = { [name]: 1 };
-    patterns(env, options);
-    session(options);
-    rateLimit({ policies: [], ...options });
-    expect(logged(name)).toBe(3);
-  });
-});
-
-describe("a number or a string in place of the options", () => {
-  const kv = TRANSPORTS["in a Worker"]();
-  const store = kv.store(newName());
-
-  it.for(
-    Object.entries<(options: never) => Promise<unknown>>({
-      set: (options) => store.set("a", 1, options),
-      update: (options) => store.update("a", () => 1, options),
-      increment: (options) => store.increment("a", options),
-      cached: (options) => kv.cached(newName(), () => 1, options),
-    }),
-  )("is rejected by %s", async ([, call], { expect }) => {
-    for (const given of [60, "EX"]) {
-      await expect(call(given as never)).rejects.toThrow(`as an object, not a ${typeof given}`);
-    }
-    expect(await store.get("a")).toBeNull();
-  });
-
-  it("is logged by other methods, to which `map` passes an index", async ({ expect }) => {
-    expect(await store.get("a", 1 as never)).toBeNull();
-    await kv.limiter({ ...POLICY, name: newName() }).check("ann", 5 as never);
-    expect(logged("as an object, not a number")).toBe(2);
-  });
-});
 
 describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
   const kv = transport();

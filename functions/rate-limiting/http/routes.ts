@@ -4,8 +4,10 @@
  */
 
 import type * as z from "zod";
+import { abbreviationProblem } from "../../../shared/kernel/time-zone.ts";
 import type { Hold } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
+import { invalid } from "../../http/problems/common-problems.ts";
 import { empty, json } from "../../http/reply.ts";
 import { checkByName, type Decision, type InvalidCheck } from "../check.ts";
 import { toHoldId } from "../gcra.ts";
@@ -58,7 +60,11 @@ export const rateLimitingRoutes = [
   ),
   endpoint("PUT /policies/{policy}", PUT_POLICY, async (call) => {
     const { params, body: requested, query } = call;
-    const put = await putPolicy(createContext(call), params.policy, requested, query.revision);
+    const context = createContext(call);
+    const message = abbreviationProblem(requested.timeZone);
+    if (message && (await readPolicy(context, params.policy))?.timeZone !== requested.timeZone)
+      return invalid("bad_body", [{ at: "body.timeZone", message }]);
+    const put = await putPolicy(context, params.policy, requested, query.revision);
     switch (put.kind) {
       case "created":
         return json(policyReply(put.policy), 201);

@@ -126,7 +126,7 @@ export const PolicyBody = z
     }),
   )
   .transform((input, context) => {
-    const { definition, issues } = parseDefinition(input);
+    const { definition, issues } = parseDefinition(input, true);
     return definition === null || issues.length > 0 ? rejectSettings(issues, context) : definition;
   });
 

@@ -154,7 +154,7 @@ describe("npm run deploy -- --secrets-file", () => {
     expect(output).toContain(
       "does not read a secret named cors_origin. Did you mean CORS_ORIGINS?",
     );
-    expect(output).toMatch(/WEBHOOKS_2\.0 has the field perkey, .* Did you mean perKey\?/);
+    expect(output).toMatch(/WEBHOOKS_2\.0 is malformed: the field "perkey" is unknown/);
     expect(output).toContain("2 problems to fix");
     expect([code, uploaded]).toEqual([1, null]);
   });

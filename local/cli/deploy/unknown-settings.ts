@@ -1,16 +1,11 @@
 /**
  * @module
- * Detects secrets, and fields and headers in `WEBHOOKS`, that the Worker does not read. The Worker ignores unknown names so that a
+ * Detects secrets that the Worker does not read. The Worker ignores unknown names so that a
  * rollback works with newer secrets, so only the deploy can catch a typo before it has an effect.
  */
-import * as z from "zod";
-import { jsonSetting, valueOrNull } from "../../../shared/config/read-binding.ts";
 import { partNames, SPLITTABLE_LISTS } from "../../../shared/config/split-variables.ts";
-import { parseWebhookHeaders } from "../../../shared/config/webhook-headers.ts";
-import { WEBHOOK_FIELDS } from "../../../shared/config/webhooks.ts";
 import { closestMatch, editDistance } from "../../command-support/command-line.ts";
-import { toPlainValues } from "./binding-values.ts";
-import { correctionHint, type Deployment, MAIN_SECRETS, type Problem } from "./preflight.ts";
+import { type Deployment, MAIN_SECRETS, type Problem } from "./preflight.ts";
 
 const SETTINGS = [
   ...MAIN_SECRETS,
@@ -30,11 +25,7 @@ export interface UnknownName extends Problem {
   readonly isTypo: boolean;
 }
 
-export function unknownNames(deployment: Deployment): readonly UnknownName[] {
-  return [...unknownSecrets(deployment), ...unknownWebhookFields(deployment)];
-}
-
-function unknownSecrets({ known, secrets }: Deployment): readonly UnknownName[] {
+export function unknownNames({ known, secrets }: Deployment): readonly UnknownName[] {
   const names = Object.keys(known).filter((name) => known[name]?.source === "secrets file");
   return findUnknown(names, SETTINGS).map(({ name, hint, isTypo }) => ({
     what: `The Worker does not read a secret named ${name}.${hint}`,
@@ -42,29 +33,6 @@ function unknownSecrets({ known, secrets }: Deployment): readonly UnknownName[] 
     // If Cloudflare already has the secret, it was deployed before and is not treated as a typo.
     isTypo: isTypo && !secrets?.includes(name),
   }));
-}
-
-const WebhookList = z.array(z.record(z.string(), z.unknown()));
-
-function unknownWebhookFields(deployment: Deployment): readonly UnknownName[] {
-  return partNames("WEBHOOKS").flatMap((part) => {
-    const entries =
-      valueOrNull(jsonSetting(toPlainValues(deployment.known), part, WebhookList)) ?? [];
-    const fix = correctionHint(deployment, part);
-    return entries.flatMap((entry, index) => [
-      ...findUnknown(Object.keys(entry), WEBHOOK_FIELDS).map(({ name, hint, isTypo }) => ({
-        what: `${part}.${index} has the field ${name}, which the Worker does not read.${hint}`,
-        fix,
-        isTypo,
-      })),
-      // Only a note, because the receiver may not need the header.
-      ...parseWebhookHeaders(entry["headers"]).warnings.map((warning) => ({
-        what: `In ${part}.${index}, ${warning}`,
-        fix,
-        isTypo: false,
-      })),
-    ]);
-  });
 }
 
 /** Finds the names that are not valid, each with a hint at the nearest valid name that is not already in use. */

@@ -84,7 +84,7 @@ describe.for(recordedVersions())("the data of %s", (version) => {
     const keys: string[] = [];
     for await (const { key } of values.list()) keys.push(key);
     expect(keys.sort()).toEqual(["profile", "visits"]);
-    const written = await values.set("profile", "new", { ifVersion });
+    const written = await values.set("profile", "new", { ifVersion: `${ifVersion}` });
     expect(written.version).not.toBe(ifVersion);
     expect(await values.get("profile")).toBe("new");
   });

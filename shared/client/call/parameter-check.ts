@@ -3,24 +3,25 @@
  * Checks the parameters that a URL turns into text. The service cannot tell `null` from "null", or an object from
  * "[object Object]".
  */
-import { warnOnce } from "../../kernel/warnings.ts";
+import { describeKind, isKey, KEY_RULE } from "../../kernel/key-rule.ts";
 import type { Problem } from "../problem.ts";
 import type { Input } from "./request.ts";
 
 const RANGE_PARAMETERS = ["prefix", "start", "end"];
 
-/** Returns a problem for a null bound, because omitting it could list other users' keys. Logs a key that is an object. */
+/** Returns a problem for a key, name or bound that has no text of its own. */
 export function checkParameters({ path, query }: Input): Problem | null {
-  const bounds = RANGE_PARAMETERS.map((name) => query?.[name]);
-  if ([...Object.values(path ?? {}), ...bounds].some((part) => Object(part) === part)) {
-    // Keys may hold personal data, so the warning does not quote them.
-    warnOnce("An object or array as a key or name becomes text, and may collide. Pass a string.");
-  }
-  const name = RANGE_PARAMETERS[bounds.indexOf(null)];
-  if (name === undefined) return null;
-  const detail = `${name} must be a string or undefined, not null.`;
-  return { code: "bad_query", status: 400, retryable: false, detail };
+  const rejection = (code: string, name: string, value: unknown): Problem => {
+    const detail = `${name} ${KEY_RULE}, not ${describeKind(value)}.`;
+    return { code, status: 400, retryable: false, detail };
+  };
+  for (const name in path)
+    if (isUnusable(path[name])) return rejection("bad_path", name, path[name]);
+  const bound = RANGE_PARAMETERS.find((name) => isUnusable(query?.[name]));
+  return bound ? rejection("bad_query", bound, query?.[bound]) : null;
 }
+
+const isUnusable = (value: unknown) => value !== undefined && !isKey(value);
 
 /** A null cursor, as from `searchParams.get`, means the first page. */
 export function withoutNullCursor(input: Input): Input {

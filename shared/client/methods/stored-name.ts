@@ -92,8 +92,6 @@ const UNSTORABLE_ID = /^\.\.?$|[^ -~\xa0-\ud7ff\ue000-\u{10ffff}]/u;
  * are stored data: never change how they are made.
  */
 export async function storedCacheId(id: string): Promise<string> {
-  // In JavaScript, an id may be a number. The service rejects anything else that is not a string.
-  if (typeof id !== "string") return typeof id === "number" ? `${id}` : id;
   if (fitsInUtf8(id, ID_BYTES_MAX) && !UNSTORABLE_ID.test(id)) return id;
   return (await storedName(id)).padEnd(ID_BYTES_MAX + 1, "=");
 }

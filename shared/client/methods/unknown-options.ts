@@ -1,100 +1,105 @@
 /**
  * @module
- * Detects unknown options that would never reach the service's validation. JavaScript callers pass them, often in code
- * that was written for Workers KV, Redis or Deno KV.
+ * The rules for options, which go by an option's name and so are the same in every method and middleware. An option that
+ * would be ignored throws, and so does one that would silently widen a call or drop its guard.
  */
 import { asRecord } from "../../kernel/as-record.ts";
-import { warnOnce } from "../../kernel/warnings.ts";
+import { describeKind, isKey, KEY_RULE } from "../../kernel/key-rule.ts";
 import { KvError } from "../problem.ts";
 
-/** Our options for expiry and conditions, with what other stores call them. Ignoring one would store the wrong thing. */
+/** The options that name something. */
+const KEYS = new Set(
+  "key prefix start end member topic space idempotencyKey reservation".split(" "),
+);
+
+/** The other options that select, guard or count. A failed lookup must not turn into their default. */
+const GUARDS = new Set(
+  "ids since window period ifVersion ifAbsent held checks increments send by min max cost maxPages".split(
+    " ",
+  ),
+);
+
+/** Our options for expiry and conditions, with what other stores call them. */
 const EQUIVALENTS = [
   ["ttlMs", /^(ttl|expir|max_?age|time_?to_?live|[ep]x(at)?$)/i],
-  ["ifAbsent", /^(nx|ifabsent|ifnotexists|onlyifnew|ifnonematch)$/i],
+  ["ifAbsent", /^(nx|ifabsent|ifnotexists?|onlyifnew|ifnonematch)$/i],
   ["ifVersion", /^(xx|ifversion|ifmatch|ifeq|onlyif(match)?|condition)$/i],
 ] as const;
 
-const COMMON_OPTIONS = ["deadlineMs", "signal"];
-const BATCH_GUARDS = ["checks", "increments"];
+/**
+ * @param method begins the error message
+ * @param known the names of all its options
+ * @throws KvError if `options` is not an object, has any other option, or has `undefined` or `null` for one that selects,
+ * guards or counts
+ */
+export function checkOptions(method: string, options: unknown, known: readonly string[]): void {
+  if (options === undefined) return;
+  checkIsObject(method, options);
+  const values = asRecord(options);
+  for (const name in values) {
+    const value = values[name];
+    const isGuard = KEYS.has(name) || GUARDS.has(name);
+    if (!known.includes(name)) {
+      if (value !== undefined || isGuard || name === "ifUnchanged")
+        throw unknownOption(method, name, known);
+    } else if (isGuard && (value === undefined || value === null || (name === "held" && !value))) {
+      const advice =
+        name === "ifVersion"
+          ? "If the key may be missing, pass its entry as ifUnchanged."
+          : `Check the value first. To do without ${name}, omit the option.`;
+      throw badOption(`${method} got ${name}: ${value}. ${advice}`);
+    } else if (KEYS.has(name) && !isKey(value)) {
+      throw badOption(`${method}: ${name} ${KEY_RULE}, not ${describeKind(value)}.`);
+    }
+  }
+}
+
+/** @throws KvError for anything whose fields are not options, such as a TTL, a promise or a signal */
+export function checkIsObject(method: string, options: unknown): void {
+  if (Object.prototype.toString.call(options) === "[object Object]") return;
+  throw badOption(`${method} takes its options as an object, not ${describeKind(options)}.`);
+}
+
+function unknownOption(method: string, name: string, known: readonly string[]): KvError {
+  const ours = equivalentOf(name);
+  const unit = ours === "ttlMs" ? ", a duration in milliseconds" : "";
+  const advice =
+    ours && known.includes(ours) ? `Use ${ours}${unit}.` : `It takes ${known.join(", ")}.`;
+  return badOption(`${method} has no option ${name}. ${advice}`);
+}
+
+function equivalentOf(name: string): string | undefined {
+  return EQUIVALENTS.find(([, foreign]) => foreign.test(name))?.[0];
+}
 
 /**
- * Rejects another store's option if the method has an equivalent that is not set, and logs any other unknown option once.
+ * The rule for adapters, whose callers are libraries that also pass the options of other back ends. Only a condition
+ * or an expiry that would be ignored throws.
  *
- * @param knownOptions the method's options, besides `deadlineMs` and `signal`
- * @param isMissingInOperation for a method whose operations have their own options: whether one of them lacks this option
+ * @param expiries the adapter's own options for an expiry
  * @throws KvError
  */
-export function checkOptions(
-  method: string,
-  options: object | undefined,
-  knownOptions: readonly string[],
-  isMissingInOperation?: (name: string) => boolean,
-): void {
-  for (const name of rejectForeignOptions(method, options, knownOptions, isMissingInOperation))
-    warnOnce(`${method} has no option ${name}, so it is ignored.`);
-}
-
-/** Like `checkOptions`, but returns the other unknown options instead of logging them. @throws KvError */
-export function rejectForeignOptions(
-  method: string,
-  options: object | undefined,
-  knownOptions: readonly string[],
-  isMissingInOperation?: (name: string) => boolean,
-): readonly string[] {
-  if (options && typeof options !== "object") {
-    const message = `${method} takes its options as an object, not a ${typeof options}.`;
-    // Throw if the method has a TTL, because other stores take a TTL or an amount in this position. For other methods
-    // only warn, because the value may be the index that `keys.map(store.get)` passes.
-    if (knownOptions.includes("ttlMs")) throw badOption(message);
-    warnOnce(`${message} The argument is ignored.`);
-    return [];
-  }
-  const values = asRecord(options);
-  const isWrite = knownOptions.includes("idempotencyKey") || knownOptions.includes("ttlMs");
-  if (isWrite) rejectConditions(method, options, knownOptions);
-  const unknown: string[] = [];
-  for (const name of Object.keys(values)) {
-    if (knownOptions.includes(name) || COMMON_OPTIONS.includes(name)) continue;
-    if (values[name] === undefined || values[name] === false) continue;
-    const message = `${method} has no option ${name}`;
-    // A batch must not apply without its guards because they are misspelled.
-    const plural = name.toLowerCase().replace(/s?$/, "s");
-    if (BATCH_GUARDS.includes(plural) && knownOptions.includes(plural) && values[name]) {
-      throw badOption(`${message}. Use ${plural}.`);
-    }
-    const [ownName = ""] =
-      EQUIVALENTS.find(([, foreignPattern]) => foreignPattern.test(name)) ?? [];
-    if (
-      ownName &&
-      (isMissingInOperation?.(ownName) ??
-        (knownOptions.includes(ownName) && values[ownName] === undefined))
-    ) {
-      const locationHint = isMissingInOperation ? " in each operation" : "";
-      const unit = ownName === "ttlMs" ? ", a duration in milliseconds" : "";
-      throw badOption(`${message}. Use ${ownName}${locationHint}${unit}.`);
-    }
-    if (/^keepttl$/i.test(name) && knownOptions.includes("ifAbsent")) {
-      throw badOption(`${message}. Use update with keepTtl.`);
-    }
-    unknown.push(name);
-  }
-  return unknown;
-}
-
-/** Rejects `ifUnchanged`, even if undefined, and `checks`, in a write that would ignore them. @throws KvError */
-export function rejectConditions(
+export function rejectIgnoredGuards(
   method: string,
   options: unknown,
-  knownOptions: readonly string[] = [],
+  expiries: readonly string[] = [],
 ): void {
+  if (options === undefined || options === null) return;
+  checkIsObject(method, options);
   const values = asRecord(options);
-  const reject = (name: string, validPlace: string) => {
-    if (knownOptions.includes(name)) return;
-    throw badOption(`${method} has no option ${name}. Use it in ${validPlace}.`);
-  };
-  if ("ifUnchanged" in values)
-    reject("ifUnchanged", "set, delete, or a batch's put, delete or checks");
-  if (Array.isArray(values["checks"])) reject("checks", "the options of batch");
+  const lacksExpiry = expiries.length > 0 && expiries.every((name) => !values[name]);
+  for (const [name, value] of Object.entries(values)) {
+    const ours = equivalentOf(name);
+    if (ours === "ttlMs") {
+      if (value && lacksExpiry)
+        throw badOption(`${method} has no option ${name}. Use ${expiries[0]}, in seconds.`);
+    } else if (
+      /^(ifUnchanged|ifVersion|held|checks|idempotencyKey)$/.test(name) ||
+      (ours && value)
+    ) {
+      throw badOption(`${method} has no option ${name}. Use the store's own methods for that.`);
+    }
+  }
 }
 
 export function badOption(detail: string, code = "bad_query"): KvError {

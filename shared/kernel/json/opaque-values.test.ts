@@ -1,9 +1,16 @@
 import { Readable } from "node:stream";
-import { describe, it, vi } from "vitest";
-import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
-import { jsonValue, toJson } from "./opaque-values.ts";
+import { runInNewContext } from "node:vm";
+import { describe, it } from "vitest";
+import { jsonValue } from "./opaque-values.ts";
 
 class Empty {}
+
+class Price {
+  readonly #cents = 1_250;
+  get cents() {
+    return this.#cents;
+  }
+}
 
 class Page {
   data = [{ id: "mug" }];
@@ -25,6 +32,12 @@ describe("a value for JSON", () => {
   it.for<[kind: string, value: unknown]>([
     ["Map", new Map([["a", 1]])],
     ["Set", new Set()],
+    ["Price", new Price()],
+    ["Discount", new (class Discount extends Price {})()],
+    ["Uint8Array", Uint8Array.of(1)],
+    ["Float32Array", Float32Array.of(1)],
+    ["Buffer", Buffer.from("a")],
+    ["Error", new Error("a")],
     ["ArrayBuffer", new ArrayBuffer(1)],
     ["ReadableStream", new ReadableStream()],
     ["Readable", Readable.from([])],
@@ -38,33 +51,66 @@ describe("a value for JSON", () => {
     ["Response", Object.assign(new Response("a"), { id: 1 })],
   ])("cannot be a %s", ([kind, value], { expect }) => {
     expect(() => jsonValue("value", value)).toThrow(`cannot hold this ${kind}.`);
+    expect(() => jsonValue("value", { lines: [{}, { part: value }] })).toThrow(
+      `cannot hold this ${kind} at lines[1].part.`,
+    );
   });
 
   it("can be anything that JSON preserves", ({ expect }) => {
     const custom = Object.assign(new Map(), { toJSON: () => [] });
-    for (const value of [null, 1, {}, [], new Date(0), new Empty(), Object(1), custom]) {
-      expect(jsonValue("value", value)).toBe(value);
+    const foreign: unknown = runInNewContext("({ empty: {}, list: [{}] })");
+    const bare: unknown = Object.create(Object.create(null));
+    const omitted = { field: undefined, method() {}, hidden: { toJSON() {} } };
+    for (const value of [
+      null,
+      1,
+      {},
+      [],
+      new Date(0),
+      new Empty(),
+      Object(1),
+      custom,
+      foreign,
+      bare,
+      omitted,
+    ]) {
+      expect(JSON.stringify(jsonValue("value", value))).toBe(JSON.stringify(value));
     }
   });
 
   it("can be an API client's page or file, which has fields of its own", ({ expect }) => {
-    expect(toJson(jsonValue("value", new Page()))).toBe('{"data":[{"id":"mug"}]}');
-    expect(toJson(jsonValue("value", new Attachment()))).toBe('{"name":"mug.png"}');
+    expect(JSON.stringify(jsonValue("value", new Page()))).toBe('{"data":[{"id":"mug"}]}');
+    expect(JSON.stringify(jsonValue("value", new Attachment()))).toBe('{"name":"mug.png"}');
   });
 
-  it("has the path of each dropped part logged once", ({ expect }) => {
-    const warn = spyOnLog("warn");
-    const line = { tags: new Set("a"), empty: {}, own: { toJSON: () => 1, hidden: new Map() } };
-    for (const _ of [1, 2]) toJson({ lines: [line, line], index: new Map() }, "order");
-    expect(warn.mock.calls.flat()).toEqual([
-      expect.stringContaining("The Set at order.lines[].tags is stored as {}."),
-      expect.stringContaining("The Map at order.index is stored as {}."),
-    ]);
+  it.for<[what: string, value: unknown]>([
+    ["undefined.", undefined],
+    ["a function.", () => 1],
+    ["a symbol.", Symbol()],
+    ["undefined.", { toJSON() {} }],
+    ["NaN.", Number.NaN],
+    ["-Infinity at a.b.", { a: { b: Number.NEGATIVE_INFINITY } }],
+    ["an invalid Date at [0].", [new Date("31.12.2026")]],
+    ["undefined at list[1].", { list: [1, undefined] }],
+    ["this Set at own.tags.", { own: { toJSON: () => ({ tags: new Set() }) } }],
+  ])("cannot hold %s", ([what, value], { expect }) => {
+    expect(() => jsonValue("value", value)).toThrow(
+      `value must be JSON, which cannot hold ${what}`,
+    );
   });
 
-  it("is read only once if nothing can have been dropped", ({ expect }) => {
-    const get = vi.fn(() => ({ a: 1 }));
-    toJson(Object.defineProperty({}, "part", { get, enumerable: true }));
-    expect(get).toHaveBeenCalledOnce();
+  it("is not changed by the conversion of its parts", ({ expect }) => {
+    const at = new Date(0);
+    const value = { list: [1, { at }] };
+    expect(jsonValue("value", value)).toEqual({ list: [1, { at: at.toJSON() }] });
+    expect(value).toEqual({ list: [1, { at }] });
+  });
+
+  it("can be nested deeply, but not in a circle", ({ expect }) => {
+    const deep: unknown = JSON.parse("[".repeat(2_000) + "]".repeat(2_000));
+    expect(jsonValue("value", deep)).toBe(deep);
+    const circle: Record<string, unknown> = {};
+    Object.assign(circle, { left: circle, right: circle });
+    expect(() => jsonValue("value", circle)).toThrow("circular");
   });
 });

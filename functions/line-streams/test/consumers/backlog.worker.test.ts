@@ -15,7 +15,8 @@ type Consumed = ReturnType<typeof createConsumedTopic>;
 
 const hang = () => new Promise(() => {});
 const keyOf = (partition: number, partitions: number) =>
-  [..."abcdefghijklmnopqrstuvwxyz"].find((key) => partitionOfKey(key, partitions) === partition);
+  [..."abcdefghijklmnopqrstuvwxyz"].find((key) => partitionOfKey(key, partitions) === partition) ??
+  "";
 
 /** Holds back the group's acknowledgements, or only their responses, and returns a function that releases them. */
 function holdAcks({ name }: Consumed, held: "request" | "response") {

@@ -32,7 +32,7 @@ describe("messages that crash the object", () => {
         await runDurableObjectAlarm(object());
       }
       const payloads = ["poison", "healthy", "poison", "healthy"];
-      await topic.sendAll(payloads.map((payload, at) => ({ payload, key: KEYS[at] })));
+      await topic.sendAll(payloads.map((payload, at) => ({ payload, key: `${KEYS[at]}` })));
       for (const calls of [4, 8]) {
         await until(() => seen.length === calls);
         await crashAndSkipTimeouts();

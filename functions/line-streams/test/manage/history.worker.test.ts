@@ -77,7 +77,7 @@ function createSteps({ topic, restart }: ReturnType<typeof startHandler>, random
     new Map((await group.inFlight()).messages.map(({ id, deliveries }) => [id, deliveries]));
   const readLag = async () => (await group.waiting()).messages.length;
   let receivedAtPause = 0;
-  const pickKey = () => KEYS[Math.floor(random() * KEYS.length)];
+  const pickKey = () => `${KEYS[Math.floor(random() * KEYS.length)]}`;
   const steps = {
     restart,
     async send(n: number) {

@@ -38,6 +38,7 @@ import {
   time,
   timestamp,
 } from "./line-schema.ts";
+import { putInSameZone } from "./time-zone.ts";
 
 /** The `tie` setting under which the last member to reach a score ranks first. */
 const TIE_LATEST = "latest";
@@ -238,10 +239,9 @@ async function createBoard(
   line: Line<LeaderboardLine>,
   { isBackup }: AdapterOptions,
 ): Promise<void> {
-  const { error } = await client.request("PUT /leaderboard/boards/{board}", {
-    path: { board: line.entry.board },
-    body: toDefinition(line.entry),
-  });
+  const { error } = await putInSameZone(toDefinition(line.entry), { isBackup }, (body) =>
+    client.request("PUT /leaderboard/boards/{board}", { path: { board: line.entry.board }, body }),
+  );
   const rejection = isBackup && error?.code === "board_differs" ? null : getRejection(error);
   if (rejection !== null) throw new EntryRejectedError(line, rejection);
 }

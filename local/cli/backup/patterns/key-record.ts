@@ -19,7 +19,8 @@ export interface KeyRecord {
 
 const BINARY_TYPE = "application/octet-stream";
 const CLOCK_SKEW_MS = 3_600_000;
-const TEXT_TYPE = "text/plain; charset=utf-8";
+/** What `fetch` gives a string. The adapters' spelling of it would let a store's methods parse the text as JSON. */
+const TEXT_TYPE = "text/plain;charset=UTF-8";
 
 const lineSchema = strictLineSchema({
   key: anyText("key", LIMITS.keyBytes),

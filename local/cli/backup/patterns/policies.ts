@@ -21,6 +21,7 @@ import {
 } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
 import { definitionRevision, formatSchemaError, name } from "./line-schema.ts";
+import { putInSameZone } from "./time-zone.ts";
 
 type Body = Operations["PUT /rate-limiting/policies/{policy}"]["input"]["body"];
 type StoredPolicy = Operations["GET /rate-limiting/policies"]["data"]["policies"][number];
@@ -102,9 +103,14 @@ export function createPoliciesAdapter(
             return null;
           }
           const { policy, definitionRevision: revision, ...definition } = line;
-          const put = { path: { policy }, body: definition as unknown as Body };
           return await putDefinition(revision, (query) =>
-            client.request("PUT /rate-limiting/policies/{policy}", { ...put, query }),
+            putInSameZone(definition as unknown as Body, { isBackup }, (body) =>
+              client.request("PUT /rate-limiting/policies/{policy}", {
+                path: { policy },
+                body,
+                query,
+              }),
+            ),
           );
         },
       );

@@ -12,7 +12,7 @@ export interface ClearOptions extends PageOptions {
   /** Delete only keys that start with this. */
   readonly prefix: string;
   /** Stop after this many pages of up to 1,000 keys. A page normally takes two subrequests. Default: no limit. */
-  readonly maxPages?: number | undefined;
+  readonly maxPages?: number;
 }
 
 export type ClearResult = {
@@ -39,7 +39,13 @@ export async function clearKeys(
   store: ClearableStore,
   options: ClearOptions = { prefix: "" },
 ): Promise<ClearResult> {
-  const { prefix, maxPages = Infinity, cursor: firstCursor, ...call } = validateOptions(options);
+  const { prefix = "", maxPages = Infinity, cursor: firstCursor, ...call } = options;
+  if (firstCursor && !("prefix" in options)) {
+    throw badOption(
+      "clear needs the original prefix with a cursor. Pass an empty one for the whole store.",
+    );
+  }
+  if (!(maxPages >= 1)) throw badOption("maxPages must be at least 1.");
   let cursor = firstCursor ?? "";
   let deleted = 0;
   try {
@@ -64,23 +70,4 @@ export async function clearKeys(
     const detail = `${error.detail} clear stopped after ${deleted} keys. Call it again to delete the rest.`;
     throw new KvError({ ...error.problem, detail, outcome: "unknown" });
   }
-}
-
-/** Stricter than other methods: ignoring a misspelled or undefined `prefix` would delete the whole store. */
-function validateOptions(options: ClearOptions): ClearOptions {
-  const withDefaults = { prefix: "", ...(options as Partial<ClearOptions>) };
-  const { prefix, maxPages = 1, cursor, deadlineMs, signal, ...unknownOptions } = withDefaults;
-  const [name] = Object.keys(unknownOptions);
-  const isObject = Object.prototype.toString.call(options) === "[object Object]";
-  if (!isObject || typeof prefix !== "string") {
-    throw badOption("clear takes { prefix }, which must be a string.");
-  }
-  if (name !== undefined) throw badOption(`clear has no option ${name}.`);
-  if (cursor && !("prefix" in options)) {
-    throw badOption(
-      "clear needs the original prefix with a cursor. Pass an empty one for the whole store.",
-    );
-  }
-  if (!(maxPages >= 1)) throw badOption("maxPages must be at least 1.");
-  return withDefaults;
 }

@@ -3,11 +3,19 @@
  * `kv.cached`, `kv.forget` and `kv.items`: a Redis cache in front of your own data, or of JSON in Postgres.
  */
 
-import { warnOnce } from "../../../kernel/warnings.ts";
 import type { Service } from "../../call/call.ts";
 import { dispatcher, requester } from "../../methods/invoke.ts";
 import type { JsonOf } from "../../methods/json-of.ts";
+import {
+  CALL_OPTIONS,
+  callback,
+  key,
+  keyOrKeys,
+  options,
+  withChecks,
+} from "../../methods/signature.ts";
 import { createValues, type Values, withTyped } from "../key-value/methods.ts";
+import { valueSignatures } from "../key-value/signatures.ts";
 import { type CachedOptionsFor, cached, forget } from "./cached.ts";
 
 export interface CacheAsideApi {
@@ -65,22 +73,25 @@ export interface Items<Stored = unknown> extends Values<object, object, Stored> 
   typed<Value>(): Items<Value>;
 }
 
+const SIGNATURES = {
+  cached: [
+    key,
+    callback,
+    options(["ttlMs", "maxStaleMs", "staleWhileRevalidateMs", ...CALL_OPTIONS]),
+  ],
+  forget: [keyOrKeys],
+};
+const ITEM_SIGNATURES = /* @__PURE__ */ valueSignatures({ hasKeyOptions: false });
+
 export function cacheAsideApi(service: Service): CacheAsideApi {
   const dispatch = dispatcher(service);
   const request = requester(dispatch);
-  const { url, key, database, clock, keepAlive, runtime, shareTimers, tenant } = service;
-  const name = () => JSON.stringify([url, key, tenant, database]);
+  const { url, database, clock, keepAlive, runtime, shareTimers, tenant } = service;
+  const name = () => JSON.stringify([url, service.key, tenant, database]);
   const scope = { name, clock, keepAlive, runtime, shareTimers, tenant };
-  return {
-    cached: (id, load, options) => cached(request, id, load, options, scope),
-    forget(ids, ...rest: unknown[]) {
-      // As a callback, it also gets an index, or a key and its collection.
-      const isCallback =
-        rest[1] instanceof Map || rest[1] instanceof Set || typeof rest[0] === "number";
-      if (!isCallback && rest.flat().some((id) => typeof id === "string"))
-        warnOnce("kv.forget ignores all arguments but the first. Pass several IDs as an array.");
-      return forget(request, ids);
-    },
-    items: withTyped(createValues(service, "/cache-aside/items/{id}")),
-  };
+  return withChecks<CacheAsideApi>(SIGNATURES, {
+    cached: (id, load, given) => cached(request, id, load, given, scope),
+    forget: (ids) => forget(request, ids),
+    items: withTyped(withChecks(ITEM_SIGNATURES, createValues(service, "/cache-aside/items/{id}"))),
+  });
 }

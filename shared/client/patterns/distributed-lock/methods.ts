@@ -2,6 +2,9 @@
  * @module
  * `kv.lock`: mutual exclusion. `./with-lock.ts` acquires, renews and releases the lease.
  */
+
+import { withChecks } from "../../methods/signature.ts";
+import { LOCK_SIGNATURE } from "./signatures.ts";
 import { type HeldLock, type LockOptions, type LockService, withLock } from "./with-lock.ts";
 
 export interface DistributedLockApi {
@@ -34,9 +37,12 @@ export interface DistributedLockApi {
 }
 
 export function distributedLockApi(service: LockService): DistributedLockApi {
-  return {
-    lock(name, work, { space = "main", ...options } = {}) {
-      return withLock(service, { ...options, space, name }, work);
+  return withChecks<DistributedLockApi>(
+    { lock: LOCK_SIGNATURE },
+    {
+      lock(name, work, { space = "main", ...options } = {}) {
+        return withLock(service, { ...options, space, name }, work);
+      },
     },
-  };
+  );
 }

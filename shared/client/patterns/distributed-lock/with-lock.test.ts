@@ -176,19 +176,11 @@ describe("a grant during which the clock jumps", () => {
   });
 });
 
-it("a wait limit that has no effect is logged once, also for `held.lock`", async ({ expect }) => {
-  const warn = spyOnLog("warn");
+it("a wait limit that would have no effect throws", async ({ expect }) => {
   const kv = distributedLockApi(serviceWith({ acquire: [() => json(GRANT)] }).service);
   const lock = (options: object) => kv.lock("a", () => {}, options);
-  await lock({ waitMs: 500, deadlineMs: undefined });
-  expect(warn).not.toHaveBeenCalled();
-  await kv.lock("a", (held) => held.lock("b", () => {}, { waitMs: "500" } as object));
-  await lock({ deadlineMs: 500 });
-  await lock({ deadlineMs: 500 });
-  expect(warn.mock.calls).toEqual([
-    [expect.stringContaining("a waitMs that is text")],
-    [expect.stringMatching(/no option deadlineMs.* Use waitMs/)],
-  ]);
+  await expect(lock({ waitMs: "500" })).rejects.toThrow("waitMs must be a number");
+  await expect(lock({ deadlineMs: 500 })).rejects.toThrow(/no option deadlineMs.* waitMs/);
 });
 
 describe("the last lease before `maxHoldMs`", () => {

@@ -4,7 +4,6 @@
  * works with every key-value pattern.
  */
 import { asRecord } from "../../../kernel/as-record.ts";
-import { warnOnce } from "../../../kernel/warnings.ts";
 import { parseRestoreVersion } from "../../../protocols/records/restore-version.ts";
 import { badOption } from "../../methods/unknown-options.ts";
 
@@ -15,13 +14,7 @@ const UNMATCHABLE_VERSION = "**";
 export function resolveCondition<Options>(options: Options): Options {
   const fields = asRecord(options);
   const { ifUnchanged: entry } = fields;
-  if (!("ifUnchanged" in fields)) {
-    // Not an error, because wrappers forward options that their callers did not set.
-    if ("ifVersion" in fields && !hasCondition(fields)) {
-      warnOnce("ifVersion: undefined is no condition. Use ifUnchanged if the key may be missing.");
-    }
-    return options;
-  }
+  if (!("ifUnchanged" in fields)) return options;
   const { version } = asRecord(entry);
   if (entry !== null && typeof version !== "string") {
     throw badOption("ifUnchanged must be what entry returned: an object with a version, or null.");
@@ -51,26 +44,28 @@ function hasCondition({ ifVersion, ifAbsent }: Readonly<Record<string, unknown>>
 
 /**
  * Detects a lost update within one batch, such as a transfer to oneself: all conditions see the state before the batch,
- * so both writes of a key pass, and the last one wins. With `ifVersion` or `ifAbsent` it only warns, because released
- * programs may depend on that.
+ * so both writes of a key pass, and the last one wins.
  *
- * @throws KvError if a key that `ifUnchanged` guards is written twice
+ * @throws KvError if a key that `ifUnchanged` guards is written twice, or any key has two conditional puts
  */
-export function checkRepeatedKeys(operations: unknown, checks?: unknown): void {
-  const writes = records(operations).map(({ put, delete: target = put }) => asRecord(target));
-  const guards = [...writes, ...records(checks)].filter((fields) => "ifUnchanged" in fields);
+export function checkRepeatedKeys(
+  operations: readonly object[],
+  checks: readonly object[] = [],
+): void {
+  const records = operations.map(asRecord);
+  const writes = records.map(({ put, delete: target = put }) => asRecord(target));
+  const guards = [...writes, ...checks.map(asRecord)].filter((fields) => "ifUnchanged" in fields);
   const guardedKeys = new Set(guards.map(({ key }) => key));
   if (repeatsKey(writes.filter(({ key }) => guardedKeys.has(key)))) {
     throw badOption("A batch cannot write a key twice if it has ifUnchanged.", "bad_body");
   }
-  const puts = records(operations).map(({ put }) => asRecord(put));
-  if (repeatsKey(puts.filter(hasCondition))) {
-    warnOnce("A batch has two conditional puts of the same key, so the first value is lost.");
+  if (repeatsKey(records.map(({ put }) => asRecord(put)).filter(hasCondition))) {
+    throw badOption(
+      "A batch cannot have two conditional puts of one key, because the first value would be lost. Combine them.",
+      "bad_body",
+    );
   }
 }
-
-/** JavaScript callers can pass anything, which the service rejects. */
-const records = (list: unknown) => [list].flat().map(asRecord);
 
 const repeatsKey = (writes: readonly Readonly<Record<string, unknown>>[]) =>
   new Set(writes.map(({ key }) => key)).size < writes.length;

@@ -2,7 +2,9 @@
  * @module
  * `kv.ring`, `kv.quorum` and `kv.shards`: keys in several Redis databases. Their methods are in `methods.ts` and `watch.ts`.
  */
+
 import type { Service } from "../../call/call.ts";
+import { withChecks } from "../../methods/signature.ts";
 import {
   createValues,
   type KeyOptions,
@@ -10,6 +12,7 @@ import {
   type Values,
   withTyped,
 } from "./methods.ts";
+import { replicatedSignatures } from "./signatures.ts";
 import { createWatch, type WatchablePath, type Watching } from "./watch.ts";
 
 export interface ReplicatedKeys<Stored = unknown, ReadOptions = object>
@@ -67,11 +70,15 @@ export function shardingReplicaApi(service: Service): ShardingReplicaApi {
   };
 }
 
+const SIGNATURES = /* @__PURE__ */ replicatedSignatures([]);
+const SHARDS_SIGNATURES = /* @__PURE__ */ replicatedSignatures(["read"]);
+
 function createReplicatedKeys(
   service: Service,
   keyPath: WatchablePath,
   readDefaults?: ReplicaOptions,
 ) {
   const values = createValues(service, keyPath, { readDefaults });
-  return withTyped({ ...values, watch: createWatch(service, keyPath) });
+  const methods = { ...values, watch: createWatch(service, keyPath) };
+  return withTyped(withChecks(readDefaults ? SHARDS_SIGNATURES : SIGNATURES, methods));
 }

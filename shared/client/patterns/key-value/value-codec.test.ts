@@ -9,6 +9,27 @@ it("stores a Buffer and the bytes of another realm as bytes", ({ expect }) => {
   }
 });
 
-it("keeps the numbers of other typed arrays", ({ expect }) => {
-  expect(JSON_OR_BYTES.encode(Float32Array.of(1.5)).body).toBe('{"0":1.5}');
+it("rejects other typed arrays, which a read could not restore", ({ expect }) => {
+  expect(() => JSON_OR_BYTES.encode(Float32Array.of(1.5))).toThrow("this Float32Array");
+});
+
+const ID = "76561198000000001";
+
+it.for<[contentType: string, text: string, value: unknown]>([
+  ["text/plain", ID, ID],
+  ["text/plain;charset=UTF-8", "42", "42"],
+  ["Text/Plain", '{"a":1}', '{"a":1}'],
+  ["application/json", "42", 42],
+  ["application/octet-stream", '{"a":1}', { a: 1 }],
+  // What the adapters of all releases have written.
+  ["text/plain; charset=utf-8", '["ann"]', ["ann"]],
+  ["text/plain; charset=utf-8", "42", 42],
+  ["text/plain; charset=utf-8", ID, ID],
+  ["text/plain; charset=utf-8", "123e4567", "123e4567"],
+  ["application/vnd.edge-kv-patterns.metadata-and-value", '{"plan":"pro"}\n["ann"]', ["ann"]],
+  ["application/vnd.edge-kv-patterns.metadata-and-value", "1\na\nb", "a\nb"],
+])("reads %s with %j as %j", ([contentType, text, value], { expect }) => {
+  expect(JSON_OR_BYTES.decode({ contentType, body: new TextEncoder().encode(text) })).toEqual(
+    value,
+  );
 });

@@ -2,7 +2,7 @@
  * @module
  * Converts the values of the key-value methods to and from what a pattern stores: bytes with a content type.
  */
-import { jsonValue, toJson } from "../../../kernel/json/opaque-values.ts";
+import { jsonValue } from "../../../kernel/json/opaque-values.ts";
 import { type ResponseLike, tryParseJson } from "../../call/response.ts";
 import type { JsonOf } from "../../methods/json-of.ts";
 
@@ -22,7 +22,8 @@ export interface Content<Body = string | Uint8Array<ArrayBuffer>> {
 }
 
 export interface Codec {
-  encode(value: unknown): Content;
+  /** @param name begins the error message if the value cannot be stored */
+  encode(value: unknown, name?: string): Content;
   decode(content: Content<Uint8Array<ArrayBuffer>>): unknown;
 }
 
@@ -32,28 +33,41 @@ export interface Codec {
  */
 export const BYTES_TYPE = "application/octet-stream; kv=bytes";
 
+/** The adapters' type for a string. Their callers serialize values themselves, so unlike other plain text, it may be JSON. */
+export const ADAPTER_TEXT_TYPE = "text/plain; charset=utf-8";
+
 /** Marks a value of `kvNamespace` that begins with its metadata, as one line of JSON. */
 export const METADATA_CONTENT_TYPE = "application/vnd.edge-kv-patterns.metadata-and-value";
+/** The line feed that ends the metadata. */
+export const METADATA_END = 0x0a;
 /** The metadata size limit of Workers KV. */
 export const METADATA_BYTES_MAX = 1_024;
 
-export function encodeJson(value: unknown): Content {
-  // A function or a symbol has no JSON.
-  const body = toJson(jsonValue("The value", value), "value") ?? "";
-  return { body, contentType: "application/json" };
+export function encodeJson(value: unknown, name = "The value"): Content {
+  return { body: JSON.stringify(jsonValue(name, value)), contentType: "application/json" };
 }
 
 export const JSON_OR_BYTES: Codec = {
-  encode(value) {
+  encode(value, name) {
     const body = copyBytes(value);
-    return body ? { body, contentType: BYTES_TYPE } : encodeJson(value);
+    return body ? { body, contentType: BYTES_TYPE } : encodeJson(value, name);
   },
   decode({ body, contentType }) {
     if (contentType === BYTES_TYPE) return body;
-    const text = utf8Text(body);
-    return text === null ? body : tryParseJson(text, text);
+    const hasMetadata = contentType === METADATA_CONTENT_TYPE;
+    const bytes = hasMetadata ? body.slice(body.indexOf(METADATA_END) + 1) : body;
+    const text = utf8Text(bytes);
+    if (text === null) return bytes;
+    if (hasMetadata || contentType === ADAPTER_TEXT_TYPE) return parseAdapterText(text);
+    return /^text\/plain\b/i.test(contentType) ? text : tryParseJson(text, text);
   },
 };
+
+/** Parses the text if it is JSON, unless that would change the digits of an ID or a hash. */
+function parseAdapterText(text: string): unknown {
+  const value = tryParseJson(text, text);
+  return typeof value === "number" && `${value}` !== text ? text : value;
+}
 
 export async function readContent(
   response: ResponseLike,

@@ -10,7 +10,6 @@ import { retryUntilResponse } from "../../call/retry-until-response.ts";
 import { WATCH_PAUSE_MS, WATCH_WAIT_MS } from "../../limits.ts";
 import { dispatcher } from "../../methods/invoke.ts";
 import type { JsonOf } from "../../methods/json-of.ts";
-import { checkOptions } from "../../methods/unknown-options.ts";
 import { pause } from "../../platform/abortable.ts";
 import { JSON_OR_BYTES, type Read, readValue, type ValueOf } from "./value-codec.ts";
 
@@ -42,12 +41,13 @@ export interface WatchOptions {
 export type WatchablePath =
   `/${"coordinator-ring" | "quorum-consistency" | "sharding-replica"}/keys/{key}`;
 
+const AS_JSON = { headers: { "Content-Type": "application/json" } };
+
 export function createWatch(service: Service, keyPath: WatchablePath): Watching["watch"] {
   const dispatch = dispatcher(service);
   const log = (error: unknown) =>
     console.error(`watch${tenantNote(service.tenant)} will retry.`, error);
   return async (key, listener, options = {}) => {
-    checkOptions("watch", options, ["onError"]);
     const { signal, onError = log } = options;
     /**
      * The ETag of the value that the listener last received. Null if the key had no value, and undefined before the
@@ -61,7 +61,7 @@ export function createWatch(service: Service, keyPath: WatchablePath): Watching[
         headers: { "If-None-Match": lastEtag ?? undefined },
         signal,
       });
-      return result.error?.code === "not_found" ? { data: new Response("null") } : result;
+      return result.error?.code === "not_found" ? { data: new Response("null", AS_JSON) } : result;
     };
     while (!signal?.aborted) {
       const response = (await retryUntilResponse(poll, onError, signal)) as ResponseLike | null;

@@ -7,7 +7,7 @@ import { tenantNote } from "../../../kernel/tenant-names.ts";
 import { TIMEOUT_MS_MAX } from "../../../protocols/line-streams/limits.ts";
 import { retryUntilResponse } from "../../call/retry-until-response.ts";
 import { PARALLEL_MAX, RETRY_MS } from "../../limits.ts";
-import { badOption, checkOptions } from "../../methods/unknown-options.ts";
+import { badOption } from "../../methods/unknown-options.ts";
 import { groupLabel, isFinal, logFailedMessage, toFailure } from "./failure.ts";
 import type { Message } from "./message-source.ts";
 import { Consumer, type Work } from "./poll-loop.ts";
@@ -52,15 +52,6 @@ export async function consume(
   params: ConsumeOptions,
   work: Work,
 ): Promise<void> {
-  checkOptions("consume", params, [
-    "topic",
-    "group",
-    "parallel",
-    "consumer",
-    "retryMs",
-    "timeoutMs",
-    "onError",
-  ]);
   const { topic, group, signal, parallel = 1, retryMs = RETRY_MS, timeoutMs, onError } = params;
   if (!(parallel >= 1 && parallel <= PARALLEL_MAX)) {
     throw badOption(`parallel must be between 1 and ${PARALLEL_MAX}. It is ${parallel}.`);

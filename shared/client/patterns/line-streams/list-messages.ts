@@ -2,15 +2,14 @@
  * @module
  * The listings of messages that topics and groups share.
  */
-import { warnOnce } from "../../../kernel/warnings.ts";
 import type { CallOptions } from "../../call/call-types.ts";
 import type { JsonOf } from "../../methods/json-of.ts";
 import { splitOptions } from "../../methods/options.ts";
 import { type PageOptions, type Pages, paginate, type Timing } from "../../methods/pages.ts";
 
 export interface MessageListOptions extends PageOptions {
-  /** Only the messages with this key. A page searches up to 1,000 messages (`inFlight`: 100), so it can be empty without being the last. `undefined` lists all messages, and logs a warning. */
-  readonly key?: string | undefined;
+  /** Only the messages with this key. A page searches up to 1,000 messages (`inFlight`: 100), so it can be empty without being the last. */
+  readonly key?: string;
   /** Messages per page, at most 100. Default: 100. */
   readonly limit?: number | undefined;
 }
@@ -18,7 +17,7 @@ export interface MessageListOptions extends PageOptions {
 export interface RetainedOptions extends MessageListOptions {
   /** Only the messages that entered the topic at or after this time: a `Date`, ISO 8601 or Unix milliseconds. */
   // biome-ignore lint/style/noRestrictedGlobals: a type, which does not read the clock
-  readonly since?: Date | string | number | undefined;
+  readonly since?: Date | string | number;
 }
 
 export type MessagePage<Entry = ListedMessage> = {
@@ -70,10 +69,6 @@ export function listMessages<Entry>(
   ) => Promise<MessagePage<Entry>>,
 ): Pages<MessagePage<Entry>, Entry> {
   const [call, query] = splitOptions(options);
-  if ("key" in query && query.key === undefined)
-    warnOnce(
-      "A listing got key: undefined, so it lists the messages of all keys. Check the key first, or omit it.",
-    );
   return paginate(
     service,
     options,

@@ -2,10 +2,9 @@
  * @module
  * `topic.group`: a consumer group, and its dead letters.
  */
-import { warnOnce } from "../../../kernel/warnings.ts";
+
 import type { Service } from "../../call/call.ts";
 import type { CallOptions } from "../../call/call-types.ts";
-import { destroyOptions } from "../../methods/destroy-options.ts";
 import type { Definition } from "../../methods/ensure-definition.ts";
 import { type Dispatch, dispatcher, invoker, requester } from "../../methods/invoke.ts";
 import type { JsonOf } from "../../methods/json-of.ts";
@@ -16,6 +15,7 @@ import {
   splitOptions,
 } from "../../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../../methods/pages.ts";
+import { withChecks } from "../../methods/signature.ts";
 import { type ConsumeOptions, consume } from "./consume.ts";
 import {
   GROUP,
@@ -27,6 +27,7 @@ import {
 } from "./list-messages.ts";
 import type { Message } from "./message-source.ts";
 import type { Work } from "./poll-loop.ts";
+import { GROUP_SIGNATURES } from "./signatures.ts";
 import { groupDispatcher } from "./topic-definition.ts";
 
 export interface Group<Payload = unknown> {
@@ -142,14 +143,14 @@ export interface DeadLetterOptions extends PageOptions {
 
 export interface RedriveOptions extends CallOptions {
   /** The dead letters to send again. Default: all of them, up to 1,000 per call. */
-  readonly ids?: readonly string[] | undefined;
+  readonly ids?: readonly string[];
 }
 
 /** The dead letters to delete. Pass either up to 100 `ids` or `all: true`. An empty `ids` deletes nothing. */
 export type DiscardOptions = CallOptions &
   (
     | { readonly ids: readonly string[]; readonly all?: undefined }
-    | { readonly all: true; readonly ids?: undefined }
+    | { readonly all: true; readonly ids?: never }
   );
 
 export type DeadLetter<Payload = unknown> = {
@@ -193,7 +194,7 @@ export function createGroup(
   const invoke = invoker(dispatch);
   const setPaused = (paused: boolean) => (options?: IdempotentOptions) =>
     invoke(`PUT ${GROUP}/paused`, { ...options, path, body: { paused } });
-  return {
+  return withChecks<Group>(GROUP_SIGNATURES, {
     consume(work, options) {
       const consuming = {
         ...service,
@@ -238,8 +239,6 @@ export function createGroup(
     async redrive(options) {
       const [call, body] = splitOptions(options);
       if (isEmptyList(body.ids)) return { redriven: 0 };
-      if ("ids" in body && body.ids === undefined)
-        warnOnce("redrive got ids: undefined, so it sends all dead letters again.");
       return await invoke(`POST ${GROUP}/dead-letters/redrive`, { ...call, path, body });
     },
 
@@ -249,10 +248,9 @@ export function createGroup(
       return await invoke(`POST ${GROUP}/dead-letters/discard`, { ...call, path, body });
     },
 
-    async destroy(...args) {
-      const call = destroyOptions(args, { erases: "group", toRemove: "dead letters, use discard" });
+    async destroy(call?: CallOptions) {
       // Without the definitions, which would first create the topic and the group.
       await invoker(dispatcher(service))(`DELETE ${GROUP}`, { ...call, path });
     },
-  };
+  });
 }

@@ -4,6 +4,7 @@
  *
  * Long because most of it is the documentation of these public methods.
  */
+
 import { hasConstantLimit, withCountableLimit } from "../../../protocols/rate-limiting/limits.ts";
 import { rejectMisspelledFields } from "../../../protocols/rate-limiting/misspelled-fields.ts";
 import type { Service } from "../../call/call.ts";
@@ -12,9 +13,17 @@ import { type Definition, ensureDefinition } from "../../methods/ensure-definiti
 import { type Dispatch, dispatcher, type Invoke, invoker } from "../../methods/invoke.ts";
 import { type IdempotentOptions, splitOptions } from "../../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../../methods/pages.ts";
+import {
+  anything,
+  checkArguments,
+  definition as definitionRule,
+  key as keyRule,
+  withChecks,
+} from "../../methods/signature.ts";
 import { newId } from "../../platform/new-id.ts";
 import { constantDispatcher } from "./constant-limit.ts";
 import { failOpen, hasFailedOpen } from "./fail-open.ts";
+import { LIMITER_SIGNATURES, limitOptions, RATE_LIMIT_SIGNATURES } from "./signatures.ts";
 
 export interface RateLimitingApi {
   /**
@@ -186,7 +195,7 @@ export interface QuotaRule extends Pick<RateRule, "limit" | "onError"> {
 
 export interface CheckOptions extends CallOptions, LimitOptions {
   /** The units that this request uses, rounded up. Default: 1. */
-  readonly cost?: number | undefined;
+  readonly cost?: number;
 }
 
 export interface ReserveOptions extends CallOptions, LimitOptions {
@@ -241,18 +250,19 @@ export type LimitedPage<Key = string> = {
 
 export function rateLimitingApi(service: Service): RateLimitingApi {
   return {
-    limiter: (policy, options) => limiter(service, policy, options),
-    rateLimit: (policy, definition, options) => rateLimit(service, policy, definition, options),
+    limiter: (...given) =>
+      limiter(service, ...checkArguments("limiter", [anything, limitOptions], given)),
+    rateLimit: (...given) =>
+      rateLimit(
+        service,
+        ...checkArguments("rateLimit", [keyRule, definitionRule, limitOptions], given),
+      ),
   };
 }
 
 const LIMITER = "/rate-limiting/limiter";
 
-function limiter(
-  service: Service,
-  policyInput: LimiterPolicy,
-  defaults: LimitOptions | undefined,
-): Limiter {
+function limiter(service: Service, policyInput: LimiterPolicy, defaults?: LimitOptions): Limiter {
   const policy = policyFields(policyInput);
   const remoteDispatch = dispatcher(service);
   const dispatch = hasConstantLimit(policy)
@@ -261,16 +271,16 @@ function limiter(
   const invoke = invoker(dispatch);
   const invokerWithFallback = (fields: () => object) =>
     checkInvoker(service, dispatch, policy, fields);
-  return {
+  return withChecks<Limiter>(LIMITER_SIGNATURES, {
     check(key, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...withDefaults(fields, defaults), policy, key: normalizeKey(key) };
+      const body = { ...withDefaults(fields, defaults), policy, key };
       return invokerWithFallback(() => ({}))(`POST ${LIMITER}/check`, { ...call, body });
     },
 
     reserve(key, cost, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...withDefaults(fields, defaults), policy, key: normalizeKey(key), cost };
+      const body = { ...withDefaults(fields, defaults), policy, key, cost };
       return invokerWithFallback(placeholderReservation)(`POST ${LIMITER}/reserve`, {
         ...call,
         body,
@@ -279,7 +289,7 @@ function limiter(
 
     settle(key, units, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...fields, policy, key: normalizeKey(key), units };
+      const body = { ...fields, policy, key, units };
       return invokerWithFallback(() => ({ settled: 0 }))(`POST ${LIMITER}/settle`, {
         ...call,
         body,
@@ -289,7 +299,7 @@ function limiter(
     usage(key, options) {
       return invoke(`POST ${LIMITER}/usage`, {
         ...options,
-        body: { policy, key: normalizeKey(key) },
+        body: { policy, key },
       });
     },
 
@@ -310,10 +320,10 @@ function limiter(
 
     reset(key, options) {
       // The key may still have a count from another plan. Any finite limit addresses the same counter.
-      const body = { policy: withCountableLimit(policy), key: normalizeKey(key) };
+      const body = { policy: withCountableLimit(policy), key };
       return invoker(remoteDispatch)(`POST ${LIMITER}/reset`, { ...options, body });
     },
-  };
+  });
 }
 
 /**
@@ -332,31 +342,13 @@ function policyFields(policy: LimiterPolicy) {
   return { name, algorithm, limit, windowMs, burst, period, timeZone, resetDay, onError, revision };
 }
 
-/**
- * Normalizes a key. Like the middleware, it accepts numeric IDs from JavaScript, and counts all callers without an
- * address together.
- */
-function normalizeKey(key: LimiterKey): LimiterKey {
-  if (typeof key !== "object" || key === null) return normalizeId(key);
-  const { apiKey, user, address } = key;
-  return {
-    apiKey: normalizeId(apiKey),
-    user: normalizeId(user),
-    address: "address" in key ? (address ?? null) : undefined,
-  };
-}
-
-function normalizeId<Id>(id: Id): Id | string {
-  return typeof id === "number" || typeof id === "bigint" ? String(id) : id;
-}
-
 const POLICY = "/rate-limiting/policies/{policy}";
 
 function rateLimit(
   service: Service,
   policy: string,
-  definition: ComputedDefinition | undefined,
-  defaults: LimitOptions | undefined,
+  definition?: ComputedDefinition,
+  defaults?: LimitOptions,
 ): RateLimit {
   const path = { policy };
   const dispatch =
@@ -373,16 +365,16 @@ function rateLimit(
   const invoke = invoker(dispatch);
   const invokerWithFallback = (fields: () => object) =>
     checkInvoker(service, dispatch, definition, fields);
-  return {
+  return withChecks<RateLimit>(RATE_LIMIT_SIGNATURES, {
     check(key, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...withDefaults(fields, defaults), key: normalizeId(key) };
+      const body = { ...withDefaults(fields, defaults), key };
       return invokerWithFallback(() => ({}))(`POST ${POLICY}/check`, { ...call, path, body });
     },
 
     reserve(key, cost, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...withDefaults(fields, defaults), key: normalizeId(key), cost };
+      const body = { ...withDefaults(fields, defaults), key, cost };
       return invokerWithFallback(placeholderReservation)(`POST ${POLICY}/reserve`, {
         ...call,
         path,
@@ -392,7 +384,7 @@ function rateLimit(
 
     settle(key, units, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...fields, key: normalizeId(key), units };
+      const body = { ...fields, key, units };
       return invoke(`POST ${POLICY}/settle`, { ...call, path, body });
     },
 
@@ -423,7 +415,7 @@ function rateLimit(
         await invoke(`DELETE ${POLICY}/keys/{key}`, { ...options, path: { policy, key } });
       else await invoke(`POST ${POLICY}/reset`, { ...options, path, body: { key } });
     },
-  };
+  });
 }
 
 /** URL parsers remove `.` and `..`, a lone surrogate cannot be encoded, and servers limit the length of a URL. */
@@ -431,7 +423,6 @@ function fitsInPath(key: string): boolean {
   return !/^\.\.?$|[\ud800-\udfff]|^.{513}/su.test(key);
 }
 
-/** Unknown options stay among the fields, so that the service rejects a misspelled one. */
 function withDefaults<Fields extends LimitOptions>(
   fields: Fields,
   defaults: LimitOptions | undefined,

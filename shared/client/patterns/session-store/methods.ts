@@ -2,11 +2,21 @@
  * @module
  * `kv.sessions` and `kv.sessionUsers`: list and revoke any user's sessions from your backend.
  */
+
 import type { Service } from "../../call/call.ts";
 import type { CallOptions } from "../../call/call-types.ts";
 import { dispatcher, type Invoke, invoker } from "../../methods/invoke.ts";
 import { splitOptions } from "../../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../../methods/pages.ts";
+import {
+  CALL_OPTIONS,
+  checkArguments,
+  key,
+  options as optionsRule,
+  pageOptions,
+  type Signatures,
+  withChecks,
+} from "../../methods/signature.ts";
 import { sha256Hex } from "../../platform/sha256.ts";
 
 export interface SessionStoreApi {
@@ -40,7 +50,7 @@ export interface Sessions {
 
 export interface SessionsOptions extends CallOptions {
   /** With `hash`, `userId` is the hex SHA-256 of the id. An id that does not fit in a URL is hashed automatically. Default: `id`. */
-  readonly by?: "id" | "hash" | undefined;
+  readonly by?: "id" | "hash";
 }
 
 export type SessionInfo = {
@@ -78,22 +88,25 @@ const USERS = "/session-store/users";
 
 export function sessionStoreApi(service: Service): SessionStoreApi {
   const invoke = invoker(dispatcher(service));
-  return {
-    sessions(userId) {
-      return createSessions(invoke, userId);
-    },
+  return withChecks<SessionStoreApi>(
+    { sessionUsers: [pageOptions] },
+    {
+      sessions(...given) {
+        return createSessions(invoke, ...checkArguments("sessions", [key], given));
+      },
 
-    sessionUsers(options) {
-      const [call, query] = splitOptions(options);
-      return paginate(
-        service,
-        options,
-        (cursor, deadlineMs) =>
-          invoke(`GET ${USERS}`, { ...call, deadlineMs, query: { ...query, cursor } }),
-        (page) => page.users,
-      );
+      sessionUsers(options) {
+        const [call, query] = splitOptions(options);
+        return paginate(
+          service,
+          options,
+          (cursor, deadlineMs) =>
+            invoke(`GET ${USERS}`, { ...call, deadlineMs, query: { ...query, cursor } }),
+          (page) => page.users,
+        );
+      },
     },
-  };
+  );
 }
 
 /**
@@ -102,6 +115,13 @@ export function sessionStoreApi(service: Service): SessionStoreApi {
  */
 const UNFIT_FOR_URL = /^\.\.?$|[^ -~\xa0-\ud7ff\ue000-\u{10ffff}]|^.{257}/su;
 
+const sessionsOptions = /* @__PURE__ */ optionsRule(["by", ...CALL_OPTIONS]);
+const SIGNATURES: Signatures = {
+  list: [sessionsOptions],
+  end: [key, sessionsOptions],
+  endAll: [sessionsOptions],
+};
+
 function createSessions(invoke: Invoke, userId: string): Sessions {
   const buildInput = async (options: SessionsOptions | undefined) => {
     const [call, query] = splitOptions(options);
@@ -109,7 +129,7 @@ function createSessions(invoke: Invoke, userId: string): Sessions {
     const path = { userId: await sha256Hex(userId) };
     return { ...call, path, query: { ...query, by: "hash" as const } };
   };
-  return {
+  return withChecks<Sessions>(SIGNATURES, {
     async list(options) {
       return (await invoke(`GET ${USERS}/{userId}/sessions`, await buildInput(options))).sessions;
     },
@@ -123,5 +143,5 @@ function createSessions(invoke: Invoke, userId: string): Sessions {
     async endAll(options) {
       return await invoke(`DELETE ${USERS}/{userId}/sessions`, await buildInput(options));
     },
-  };
+  });
 }

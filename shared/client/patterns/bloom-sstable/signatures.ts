@@ -1,0 +1,37 @@
+/** @module The arguments that a store's methods take (`../../methods/signature.ts`). */
+import {
+  CALL_OPTIONS,
+  destroyOptions,
+  key,
+  listOf,
+  MESSAGE_OPTIONS,
+  options,
+  PAGE_OPTIONS,
+  record,
+  type Signatures,
+} from "../../methods/signature.ts";
+import { valueSignatures } from "../key-value/signatures.ts";
+
+const INCREMENT = ["by", "min", "max", "ttlMs"];
+const WRITE = ["held", "idempotencyKey", ...CALL_OPTIONS];
+const GUARDED_KEY = ["key", "ifUnchanged", "ifVersion", "ifAbsent"];
+
+const operation = record(["put", "delete"], {
+  put: record(["value", "ttlMs", ...GUARDED_KEY]),
+  delete: record(GUARDED_KEY),
+});
+
+export const STORE_SIGNATURES: Signatures = {
+  ...valueSignatures({ list: ["start", "end", "reverse"] }),
+  increment: [key, options([...INCREMENT, ...WRITE])],
+  batch: [
+    listOf(operation),
+    options(["checks", "increments", "send", ...WRITE], {
+      checks: listOf(record(GUARDED_KEY)),
+      increments: listOf(record(["key", ...INCREMENT])),
+      send: listOf(record(["topic", "payload", ...MESSAGE_OPTIONS])),
+    }),
+  ],
+  clear: [options(["prefix", "maxPages", ...PAGE_OPTIONS])],
+  destroy: [destroyOptions("store", "keys, use delete or clear")],
+};
