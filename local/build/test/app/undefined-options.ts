@@ -1,6 +1,6 @@
 /**
  * @module
- * A Worker that passes `undefined` for every optional option except `tenant`. It fails to compile until each new option is added here.
+ * A Worker that passes `undefined` for every option that may be undefined. It fails to compile until each new option is added here.
  */
 import {
   type CallOptions,
@@ -41,9 +41,8 @@ const ofClient: LeftOut<Omit<ClientOptions, "fetch">> = {
   deadlineMs: none,
 };
 const ofCall: LeftOut<CallOptions> = { deadlineMs: none, signal: none };
-const ofLock: LeftOut<LockOptions> = {
+const ofLock: LeftOut<Omit<LockOptions, "space">> = {
   owner: none,
-  space: none,
   ttlMs: none,
   waitMs: none,
   maxHoldMs: none,
