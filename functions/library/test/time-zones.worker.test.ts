@@ -5,9 +5,9 @@ import { toPrincipal } from "../../http/request/principal.ts";
 import { createBoard } from "../../leaderboard/board-lifecycle.ts";
 import { createContext as boardContext } from "../../leaderboard/http/request-context.ts";
 import { createContext as policyContext } from "../../rate-limiting/http/call-context.ts";
+import { rateLimit } from "../../rate-limiting/index.ts";
 import { putPolicy } from "../../rate-limiting/policies.ts";
 import { toQuotaDefinition } from "../../rate-limiting/policy.ts";
-import { rateLimit } from "../../rate-limiting/index.ts";
 import { depsFor } from "../../runtime/deps.ts";
 import { BOARD, newName, TRANSPORTS } from "./transports.ts";
 
@@ -27,7 +27,9 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
   it.for(["BST", "ist", "PST"])("%s is rejected", async (timeZone) => {
     const name = newName();
     const quota = { ...QUOTA, timeZone };
-    await expect(kv.leaderboard(name, { ...DAILY, timeZone }).submit("a", 1)).rejects.toThrow(REJECTION);
+    await expect(kv.leaderboard(name, { ...DAILY, timeZone }).submit("a", 1)).rejects.toThrow(
+      REJECTION,
+    );
     await expect(kv.rateLimit(name, quota).check("a")).rejects.toThrow(REJECTION);
     await expect(kv.limiter({ ...quota, name }).check("a")).rejects.toThrow(REJECTION);
     expect(() => rateLimit({ policies: [{ ...quota, name }] })).toThrow(REJECTION);
@@ -35,11 +37,16 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
   });
 
   it.for(["UTC", "CET", "Europe/London"])("%s is an IANA name", async (timeZone) => {
-    expect(await kv.leaderboard(newName(), { ...DAILY, timeZone }).top()).toMatchObject({ total: 0 });
+    expect(await kv.leaderboard(newName(), { ...DAILY, timeZone }).top()).toMatchObject({
+      total: 0,
+    });
   });
 
   it("a board that is stored with BST works, with or without its definition", async () => {
-    const [name, definition] = [newName(), { ...DAILY, rankMode: "ordinal", timeZone: "BST" } as const];
+    const [name, definition] = [
+      newName(),
+      { ...DAILY, rankMode: "ordinal", timeZone: "BST" } as const,
+    ];
     await createBoard(boardContext(directCall()), name, definition);
     await kv.leaderboard(name, definition).submit("a", 1);
     const { total, endsAt = 0 } = await kv.leaderboard(name).top({ window: "daily" });
