@@ -60,7 +60,7 @@ export type RingEvent = {
 export interface NodeRow extends NodeLiveness {
   /** The node's identity at the last inspection, or null if the node must be inspected again. */
   readonly identity: string | null;
-  /** The node's configured URL. Missing until the ring exists, and in rows written by earlier releases. */
+  /** The node's configured URL. Missing until the ring exists, and in rows that were stored without it. */
   readonly url?: string | undefined;
   /** The node's previous URL, if it had all its data there (`node-addresses.ts`). */
   readonly intactAtUrl?: string | undefined;

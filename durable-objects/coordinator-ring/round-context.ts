@@ -45,7 +45,7 @@ export interface Sweep {
   readonly leftAtMs: number | null;
 }
 
-/** A pass over one node's keys, to mark the records that an earlier release wrote. */
+/** A pass over one node's keys, to mark the records that were stored without marks. */
 export interface Backfill {
   readonly after: string;
   /** `MarkPage.unmarked` before the pass. */

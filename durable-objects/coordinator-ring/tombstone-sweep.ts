@@ -7,7 +7,7 @@
  * runs.
  *
  * A sweep reads each node's index of such records (`marks.lua`), so its cost grows with the number of deletions, not of
- * keys. It lists all of a node's keys only once, after an earlier release has written to the partition. Expired values
+ * keys. It lists all of a node's keys only once, if the partition has records without marks. Expired values
  * are left for an extra fraction of their lifetime, because values that expire one after another would otherwise cause
  * a sweep every few minutes.
  */

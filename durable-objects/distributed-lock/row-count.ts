@@ -3,8 +3,8 @@
  * Tells whether a table has reached its limit, without counting its rows each time the object wakes.
  *
  * An upper bound on the count is stored, and the rows are counted only when that bound reaches the limit. The bound is
- * raised in steps that double while the object stays in memory, so a busy object rarely writes it. Earlier versions do
- * not raise it, so after a rollback the table can exceed its limit until the next count.
+ * raised in steps that double while the object stays in memory, so a busy object rarely writes it. If a stored bound
+ * is too low, the table can exceed its limit until the next count.
  */
 import { readRows, type Sql } from "../sql.ts";
 

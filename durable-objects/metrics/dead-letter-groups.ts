@@ -54,7 +54,7 @@ export function listWatched(
     .filter(({ probeAtMs }) => probeAtMs !== null && probeAtMs <= nowMs)
     .sort((a, b) => Number(a.probeAtMs) - Number(b.probeAtMs));
   const urgent = allDue.filter(({ probeAtMs }) => probeAtMs === URGENT.certain);
-  // These may end an alert. They leave room for the others, whose signal may be lost or come from an older Worker.
+  // These may end an alert. They leave room for the others, whose signal may be lost.
   const alerting = allDue.filter((group) => group.hasDeadLetters).slice(0, PROBES_MAX / 2);
   const due = [...new Set([...urgent, ...alerting, ...allDue])].slice(0, PROBES_MAX);
   const known = all.filter((group) => group.hasDeadLetters && !due.includes(group));

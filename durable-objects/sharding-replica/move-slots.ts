@@ -174,7 +174,7 @@ export async function copy(
 }
 
 /**
- * Finds stale entries in the expiry index: a Worker of an earlier version changed their records without updating the
+ * Finds stale entries in the expiry index: their records were changed without an update of the
  * index. The target never receives such an entry, so the digests would differ for as long as the source has it.
  */
 function findStaleIndexEntries(

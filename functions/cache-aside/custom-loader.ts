@@ -35,9 +35,7 @@ const PLACEHOLDER_VERSION = "0";
 
 /**
  * A refresh's cursor is this plus the entry's `loadedAtMs`, which puts it between the cursors of waiting callers: times
- * in milliseconds, and grants in microseconds. Clients return it unchanged, so invariant 5 holds for older ones too. A
- * Worker of 0.12.0 or earlier takes it for the cursor of a replaced entry, and leaves the refresh to a later read.
- * After a `forget`, it still grants the lease, so the invariant needs both requests to reach newer Workers.
+ * in milliseconds, and grants in microseconds. Clients return it unchanged, so invariant 5 does not depend on them.
  */
 const REFRESH_CURSOR_BASE = 10 ** 14;
 
@@ -75,9 +73,8 @@ export interface LoadedPoll {
   /** Identifies the caller across its polls. */
   readonly token: string;
   /**
-   * The cursor from the previous poll. The first poll returns the `loadedAtMs` of the expired entry that it saw, or 0,
-   * which released versions of `smoke` expect. Once there is no such entry, later polls return the grant that the caller
-   * waits for. A Worker of 0.9.0 or earlier returns that unchanged.
+   * The cursor from the previous poll. The first poll returns the `loadedAtMs` of the expired entry that it saw, or 0.
+   * Once there is no such entry, later polls return the grant that the caller waits for.
    */
   readonly cursor?: number | undefined;
   /** How long after its expiry the first poll accepts a value. Needs `mayStore`, or nobody might refresh the value. */

@@ -6,9 +6,8 @@
  *     <revision> <createdAtMs> 2 desc best earliest daily,weekly dense Europe/Berlin
  *
  * The `1` or `2` is the version of the format; `-` stands for no windows. Only a board with dense ranks or a time zone
- * has version 2, so that Workers of earlier versions reject those boards and still serve all others. Scripts compare
- * the whole stored text with the one that the Worker has cached, so a Worker never acts on a configuration that has
- * been replaced.
+ * has version 2. Scripts compare the whole stored text with the one that the Worker has cached, so a Worker never acts
+ * on a configuration that has been replaced.
  */
 import { MalformedReply } from "../../shared/redis/reply.ts";
 import type { Order } from "./score-encoding.ts";

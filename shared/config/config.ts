@@ -5,7 +5,7 @@
  * Invariants:
  * 1. A malformed binding does not count as unset: nothing falls back to another store.
  * 2. The message for a malformed binding states the location and the rule, never the value.
- * 3. Unknown fields are ignored, so that a rollback to an older Worker works with newer secrets. Each known field is
+ * 3. Unknown fields are ignored, so that a secret may gain one before the code that reads it. Each known field is
  *    required, so that a misspelled field is noticed.
  */
 

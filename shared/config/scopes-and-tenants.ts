@@ -22,7 +22,7 @@ export const TENANT_SCOPES = ["read", "write", "admin"] as const;
  * A scope of an API key: `read` applies to all patterns, `leaderboard:read` to one.
  *
  * The restriction is part of the scope rather than a separate field, because the Worker ignores unknown fields. A
- * misspelled field, or a rollback to a version without it, would silently make the key unrestricted. An unknown scope
+ * misspelled field would silently make the key unrestricted. An unknown scope
  * is always an error.
  */
 export type KeyScope = Scope | `${string}:${(typeof TENANT_SCOPES)[number]}`;

@@ -103,7 +103,7 @@ export class Compactor {
 
   /**
    * Resumes compactions that were halted by damage, if the data is readable again. An intact table also looks damaged
-   * to an earlier version after a rollback, or to a deployment without its R2 binding.
+   * to a deployment without its R2 binding, or to one that does not know its format.
    */
   async recheckDamage(): Promise<void> {
     const { rows, state } = this.#deps;

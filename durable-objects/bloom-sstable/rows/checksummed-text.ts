@@ -4,7 +4,7 @@
  *
  *     copy | copy      each copy: CRC-32C of the JSON in hex, 8 characters | JSON in ASCII
  *
- * The text is ASCII, so a changed byte never moves the second copy. Earlier versions stored one copy.
+ * The text is ASCII, so a changed byte never moves the second copy. Text with only one copy is read too.
  */
 import { crc32c } from "../table/checksum.ts";
 

@@ -14,7 +14,7 @@ type StoredBytes = ArrayBuffer | Uint8Array<ArrayBuffer>;
 interface StoredRow {
   readonly place: string;
   readonly bytes: StoredBytes;
-  /** Null in rows that earlier versions wrote. */
+  /** Null in rows from before the log had these columns. */
   readonly keys: StoredBytes | null;
   readonly known: string | null;
   readonly is_misplaced: number | null;

@@ -3,7 +3,7 @@
  * A copy of the manifest in as few rows as possible, so that a wake need not read a row for each table.
  *
  * It is only a cache: if it is missing or damaged, the store reads the manifest. It is never stale, because triggers
- * delete it whenever the manifest changes, even under an earlier version that does not know it.
+ * delete it whenever the manifest changes.
  */
 import type { Levels } from "../compaction/levels.ts";
 import { decodeSingleCopy, encodeSingleCopy } from "./checksummed-text.ts";

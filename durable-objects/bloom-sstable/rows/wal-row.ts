@@ -26,7 +26,7 @@ const ENTRY_OVERHEAD_BYTES = 48;
 export interface LogRow {
   readonly lastSequence: number;
   readonly bytes: Uint8Array<ArrayBuffer>;
-  /** Empty in rows that earlier versions wrote. */
+  /** Empty in rows from before the log had this column. */
   readonly keys: Uint8Array<ArrayBuffer>;
   /**
    * The serialized results of the group's writes (see `idempotency-rows.ts`). Only the group's last row has this field.

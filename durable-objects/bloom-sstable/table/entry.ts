@@ -9,8 +9,7 @@
  *     sequence varint | 4 | end varint | type text | size varint | value
  *                                                                exists until that time, in milliseconds since 1970
  *
- * Earlier versions would misread kind 4, so a table or log row with such an entry has a format version that they
- * reject.
+ * A table or log row with an entry of kind 4 has a higher format version than one without.
  */
 import type { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";

@@ -10,7 +10,7 @@ export function sequenceAt(nowMs: number, random: number): number {
   return Math.floor((nowMs + random) * SEQUENCES_PER_MS);
 }
 
-/** May miss a write of an earlier release, which read the clock only when the store started. */
+/** May miss a stored write whose number counts from the store's start instead of following the clock. */
 export function isWrittenAfter({ sequence }: { readonly sequence: number }, atMs: number): boolean {
   return sequence > sequenceAt(atMs, 1);
 }

@@ -6,7 +6,7 @@
  * Invariants:
  * 1. A statement is retried only if it named a table or function that does not exist, in which case nothing was
  *    applied.
- * 2. Statements use the current table names. If these do not exist, the statement is retried with the legacy names, and
+ * 2. Statements use the current table names. If these do not exist, the statement is retried without the prefix, and
  *    is written so that only this service's tables can match it. The isolate caches which names exist.
  * 3. One request per isolate applies the schema while the others wait. After a failure, no request tries again for
  *    `MIGRATION_BACKOFF_MS`.
@@ -38,7 +38,7 @@ export const WRITE_FALLBACK_MS = 60_000;
 /** `undefined_table`, `undefined_function` and `undefined_column` (PostgreSQL docs, appendix A). */
 const UNDEFINED_OBJECT_CODES = new Set(["42P01", "42883", "42703"]);
 
-/** Prefix of the current table and function names. The legacy names have no prefix. */
+/** Prefix of the current table and function names. Tables from before format 5 have none. */
 const TABLE_PREFIX = "edge_kv_";
 
 /**
@@ -57,7 +57,7 @@ const PROGRESS_KEY = "state";
 export interface MigrationState {
   /** Whether a migration is running or has failed. Expires after `MIGRATION_BACKOFF_MS`. */
   readonly progress: BoundedCache<"running" | "failed">;
-  hasLegacyNames: boolean;
+  isUnprefixed: boolean;
   writeFallbackUntilMs: number;
   /** Whether a statement has succeeded since the last check for a lost table. */
   hasSeenTable: boolean;
@@ -66,7 +66,7 @@ export interface MigrationState {
 export function createMigrationState(): MigrationState {
   return {
     progress: boundedCache({ entriesMax: 1, ttlMs: MIGRATION_BACKOFF_MS }),
-    hasLegacyNames: false,
+    isUnprefixed: false,
     writeFallbackUntilMs: 0,
     hasSeenTable: false,
   };
@@ -104,15 +104,15 @@ export function withAutoMigration(
     return true;
   };
   const queryWithFallback: PostgresPort["query"] = async (text, ...rest) => {
-    const { hasLegacyNames } = state;
-    const send = (useLegacyNames: boolean) =>
-      postgres.query(useLegacyNames ? text.replaceAll(TABLE_PREFIX, "") : text, ...rest);
+    const { isUnprefixed } = state;
+    const send = (omitsPrefix: boolean) =>
+      postgres.query(omitsPrefix ? text.replaceAll(TABLE_PREFIX, "") : text, ...rest);
     try {
-      return await send(hasLegacyNames);
+      return await send(isUnprefixed);
     } catch (error) {
       if (!isUndefinedObjectError(error)) throw error;
-      const rows = await send(!hasLegacyNames);
-      state.hasLegacyNames = !hasLegacyNames;
+      const rows = await send(!isUnprefixed);
+      state.isUnprefixed = !isUnprefixed;
       return rows;
     }
   };

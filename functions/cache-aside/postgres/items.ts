@@ -206,10 +206,10 @@ const LOAD_SQL = `SELECT id, value, version, EXISTS (
 FROM edge_kv_items
 WHERE instance = $1 AND tenant = $2 AND deleted_at IS NULL`;
 
-/** This cast fails on the schema of an earlier version, which makes `auto-migrate.ts` upgrade it. */
+/** This cast fails on tables without the version triggers, which makes `auto-migrate.ts` upgrade it. */
 const HAS_CURRENT_SCHEMA = "'edge_kv_items_new_version()'::regprocedure IS NOT NULL";
 
-/** Loads an item, or returns null if it does not exist. Also works on the tables of an earlier version. */
+/** Loads an item, or returns null if it does not exist. Also works on unmigrated tables. */
 export async function loadItem(
   postgres: PostgresPort,
   { instance, tenant, id }: ItemRef,

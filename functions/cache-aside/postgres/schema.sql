@@ -9,7 +9,7 @@
 -- them. `auto-migrate.ts` detects which names are in use.
 DO $schema$
 DECLARE
-  -- Whether the legacy `items` table is visible in the search path; null if there is no such table.
+  -- Whether the unprefixed `items` table is visible in the search path; null if there is no such table.
   is_visible boolean;
   original_path CONSTANT text := current_setting('search_path');
   name_prefix text;

@@ -4,7 +4,7 @@ import type { PostgresPort } from "../../../shared/postgres/port.ts";
 
 /**
  * A table outside the search path belongs to another deployment, unless the path is empty or was changed on this
- * connection, as another client of a pooler can do. A legacy `items` table is recognized by its columns.
+ * connection, as another client of a pooler can do. An unprefixed `items` table is recognized by its columns.
  */
 const STATUS_SQL = `SELECT CASE
   WHEN bool_or(pg_table_is_visible(c.oid)) THEN 'present'

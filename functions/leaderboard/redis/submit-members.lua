@@ -72,7 +72,7 @@ local function read_members(submit, sequence)
 end
 
 -- Returns the element for a member's new score. Places are reserved in blocks, and the sequence key holds the last one
--- reserved. The first release reserved them one at a time, so the rest of an incomplete block is skipped.
+-- reserved. A stored sequence may end within a block, whose rest is then skipped.
 local function new_element(submit, places, member)
   if submit.tie == 'member' then
     return member.name

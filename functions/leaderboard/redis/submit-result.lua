@@ -9,7 +9,7 @@ local function replay(submit, recorded)
   local is_retry = nonce == submit.nonce
   local is_same_board = revision == submit.revision
   if revision == '' then
-    -- The first release stored no revision. Such a result belongs to this board unless it predates the timestamp at the
+    -- A result of format 1 has no revision. It belongs to this board unless it predates the timestamp at the
     -- end of the board's revision.
     local age_ms = submit.result_until_ms - submit.expires_at_ms - redis.call('PTTL', submit.operation_key)
     is_same_board = submit.expires_at_ms - age_ms >= tonumber(string.match(submit.revision, '.%-(%d+)$') or 0)

@@ -14,7 +14,7 @@ const CHECKS_MAX = 100;
 
 /** Groups are identified by their `revision`, which changes when one is recreated but not when it is restored. */
 export interface GroupWatch {
-  /** The group in which messages were last seen waiting, or null if none were. Earlier versions do not store this. */
+  /** The group in which messages were last seen waiting, or null if none were. Missing before format 17. */
   readonly awaited?: string | null | undefined;
   readonly lost?: LostGroup | undefined;
 }

@@ -4,32 +4,29 @@
  * message while others are added or removed, and can detect that the group was recreated.
  *
  *     <partition>.<stream id>.<prefix of the group's revision>
- *
- * The first version wrote `<partition>.<stream id>` for pending messages, and the id of the message for dead letters.
  */
 import type { Group } from "../../../shared/protocols/line-streams/group-config.ts";
-import { type MessagePosition, parseMessageId } from "./message-id.ts";
+import type { MessagePosition } from "./message-id.ts";
 
 export interface Cursor extends MessagePosition {
-  /** The prefix of the group's revision, or null in a cursor from the first version. */
+  /** The prefix of the group's revision, or null at the start of any list. */
   readonly group: string | null;
 }
 
 /** The group whose messages are listed. A topic or a search can take its place. */
 export type CursorOwner = Pick<Group, "revision">;
 
-const CURSOR = /^(\d{1,2})\.(\d{1,15}-\d{1,15})(?:\.([A-Za-z0-9_-]{8}))?$/;
+const CURSOR = /^(\d{1,2})\.(\d{1,15}-\d{1,15})\.([A-Za-z0-9_-]{8})$/;
 
 export function encodeCursor({ partition, streamId }: MessagePosition, group: CursorOwner): string {
   return `${partition}.${streamId}.${revisionPrefix(group)}`;
 }
 
-/** Returns null for text that no version can have produced. */
+/** Returns null for text that is not a cursor. */
 export function decodeCursor(text: string): Cursor | null {
-  const [, partition, streamId, group = null] = CURSOR.exec(text) ?? [];
-  if (streamId !== undefined) return { partition: Number(partition), streamId, group };
-  const position = parseMessageId(text);
-  return position === null ? null : { ...position, group: null };
+  const [, partition, streamId, group] = CURSOR.exec(text) ?? [];
+  if (streamId === undefined || group === undefined) return null;
+  return { partition: Number(partition), streamId, group };
 }
 
 /** Whether the cursor belongs to this group rather than an earlier group with the same name. */

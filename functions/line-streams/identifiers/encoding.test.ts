@@ -42,16 +42,9 @@ describe("an opaque identifier", () => {
         null,
       ]);
     }
-    for (const text of ["", "1-1", "1.1-1.", "1.1-1.short", "1.1-1.revision2"]) {
+    for (const text of ["", "1-1", "1.1-1", "5-6-7", "1.1-1.", "1.1-1.short", "1.1-1.revision2"]) {
       expect([text, decodeCursor(text)]).toEqual([text, null]);
     }
-  });
-
-  it("is decoded in the format of the first version: cursors", ({ expect }) => {
-    const at = { partition: 7, streamId: "5-6", group: null };
-    expect([decodeCursor("7.5-6"), decodeCursor("5-6-7")]).toEqual([at, at]);
-    expect(isCursorOf(at, GROUP)).toBe(true);
-    expect(isCursorOf({ ...at, group: "earlier1" }, GROUP)).toBe(false);
   });
 
   it("reveals when a message was produced", ({ expect }) => {

@@ -11,7 +11,7 @@
 --
 -- Returns a reply of produce.lua. The rejections are `backlog_full`, `partition_full` and `beyond_length`. Its fifth
 --   value (for how long trimming can be skipped) is only set if length_max is not 0. A new `backlog_full` has a
---   seventh value, the groups that cause it. They are not stored, because earlier versions compare the stored text.
+--   seventh value, the groups that cause it. They are not part of the stored result.
 -- Retry: see produce.lua.
 --
 -- Needs from clock.lua: now_ms

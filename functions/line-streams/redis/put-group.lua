@@ -136,7 +136,7 @@ else
   end
   for i = 6, last_stream do
     local created = rejection or redis.pcall('XGROUP', 'CREATE', KEYS[i], group_name, start_id, 'MKSTREAM')
-    -- The stream may already have the group: the first release did not roll back when Redis ran out of memory.
+    -- The stream may already have the group: format 1 can hold one whose creation ran out of memory.
     if string.find(created.err or '', 'BUSYGROUP', 1, true) then
       created = redis.pcall('XGROUP', 'SETID', KEYS[i], group_name, start_id)
     end

@@ -131,9 +131,7 @@ describe("a group that is recreated under the name of a deleted one", () => {
     expect(formatDeliveries(await calls.take(topic))).toEqual(["a 1"]);
   });
 
-  it("rejects the cursors of the old one, and accepts those of the first version", async ({
-    expect,
-  }) => {
+  it("rejects the cursors of the old one", async ({ expect }) => {
     const topic = await withLetters(["a", "b"]);
     const of = { ...OF, topic };
     await redriveAll(fixture.request(), of);
@@ -145,17 +143,12 @@ describe("a group that is recreated under the name of a deleted one", () => {
     };
     const page = await pendingAfter(null);
     const cursor = page.kind === "pending" ? (page.cursor ?? "") : "";
-    const [partition, streamId] = cursor.split(".");
     expect(await pendingAfter(cursor)).toMatchObject({ kind: "pending", pending: [{}] });
-    const old = `${partition}.${streamId}`;
-    expect(await pendingAfter(old)).toMatchObject({ kind: "pending", pending: [{}] });
     await deleteGroup(fixture.request(), topic, GROUP);
     await calls.newGroup(topic);
     expect(await pendingAfter(cursor)).toEqual({ kind: "bad_cursor" });
     const letters = { limit: 1, after: decodeCursor(cursor) };
     expect(await readLetters(fixture.request(), of, letters)).toEqual({ kind: "bad_cursor" });
-    const first = { limit: 1, after: decodeCursor(`${streamId}-${partition}`) };
-    expect(await readLetters(fixture.request(), of, first)).toMatchObject({ kind: "letters" });
   });
 
   it("delivers nothing to a subscription to the old one", async ({ expect }) => {

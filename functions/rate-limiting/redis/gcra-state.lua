@@ -6,7 +6,7 @@
 --
 -- It is stored as `<level> <at_ms> <revision> <limit> <window_ms> <burst> <back_ms>`; a missing level means no usage.
 -- Each hold appends ` <id> <units> <until_ms>`, earliest expiry first. Held units are reserved: they count as used and
--- do not drain. Earlier releases ignore holds.
+-- do not drain.
 --
 -- Needs from quota.lua: read_quota
 -- Defines: decode_policy, read_level

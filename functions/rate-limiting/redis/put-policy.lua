@@ -5,8 +5,7 @@
 -- KEYS[2]  policies (hash, no TTL): name to `<revision> <definition>`, then ` <since>`, and for a quota ` <time zone>`
 -- KEYS[3]  revision (string, no TTL): the last revision issued
 -- KEYS[4]  former (string): marks that counters of a deleted policy of this name may exist
--- KEYS[5]  defined (hash, no TTL): name to the caller-chosen revision of the definition. It is separate from `policies`
---          because earlier releases cannot read a policy with an extra field
+-- KEYS[5]  defined (hash, no TTL): name to the caller-chosen revision of the definition.
 -- ARGV[1]  policy name
 -- ARGV[2]  definition: the policy's algorithm and limits
 -- ARGV[3]  continuity: the part of the definition that an update must not change, see below
@@ -82,7 +81,7 @@ local function decide()
     end
   elseif redis.call('HLEN', policies_key) >= policies_max then
     return 'too_many', ''
-  elseif defined_revision ~= '0' then -- left by an earlier release that deleted the policy
+  elseif defined_revision ~= '0' then -- left behind by a deleted policy
     redis.call('HDEL', defined_key, name)
     defined_revision = '0'
   end

@@ -50,8 +50,8 @@ export function isPreservedNumber(value: unknown): boolean {
 }
 
 /**
- * Rounds each number in `text` to the nearest double. Earlier versions stored this form, so request fingerprints are
- * computed from it. That way, any version recognizes a retry.
+ * Rounds each number in `text` to the nearest double. Stored request fingerprints are computed from this form, so a
+ * retry is recognized only by it.
  */
 export function roundedJson(text: string): string {
   return JSON.stringify(JSON.parse(text));

@@ -30,7 +30,7 @@ export interface Configuration {
   /** Three nodes, or two after the third has lost its data. A single holder is no quorum, and closes the partition. */
   readonly holders: readonly string[];
   readonly members: readonly string[];
-  /** The last epoch that each node is known to have promised. Missing in configurations of earlier releases. */
+  /** The last epoch that each node is known to have promised. A stored configuration may lack it. */
   readonly minEpochs?: Readonly<Record<string, number>> | undefined;
 }
 
@@ -86,7 +86,7 @@ export function configurationText({ epoch, leader, holders, members }: Configura
   return [epoch, leader, holders.join(","), members.join(",")].join(" ");
 }
 
-/** Serializes a configuration for Workers. Earlier releases ignore the last field. */
+/** Serializes a configuration for Workers. */
 export function publishedText(configuration: Configuration): string {
   const minEpochs = nodesOf(configuration).map((node) => minEpochOf(configuration, node));
   return `${configurationText(configuration)} ${minEpochs.join(",")}`;

@@ -28,7 +28,7 @@
  * A read cannot detect the loss if it reaches a follower before the write does, and the leader after the rollback. It
  * returns the older record, but the write survives. Querying the two in turn would double the latency of every read.
  *
- * Earlier releases write no lineage. A record without one skips nothing.
+ * A record from before format 11 has no lineage, and skips nothing.
  */
 import { type Ballot, compareBallots } from "./ballot.ts";
 import { type Configuration, hasQuorum } from "./configuration.ts";

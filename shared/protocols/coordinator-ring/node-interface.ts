@@ -232,7 +232,7 @@ export interface MarkPage {
   readonly marks: readonly ExpiryMark[];
   /** Null after the last page. */
   readonly cursor: string | null;
-  /** Identifies the writes that an earlier release stored without marks. Null if a refresh has covered them. */
+  /** Identifies the writes that were stored without marks. Null if a refresh has covered them. */
   readonly unmarked: string | null;
 }
 

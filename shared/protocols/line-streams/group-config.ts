@@ -35,8 +35,7 @@ export interface Group extends GroupDefinition {
 
 export interface StoredGroup extends Group {
   /**
-   * The highest revision that a caller has passed with a definition. Stored outside `text`, which earlier versions
-   * overwrite.
+   * The highest revision that a caller has passed with a definition. Stored outside `text`.
    */
   readonly definitionRevision?: number;
 }

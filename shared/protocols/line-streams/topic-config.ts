@@ -45,8 +45,7 @@ export interface Topic extends TopicDefinition {
 
 export interface StoredTopic extends Topic {
   /**
-   * The highest revision that a caller has passed with a definition. Stored outside `text`, which older versions must
-   * still be able to parse.
+   * The highest revision that a caller has passed with a definition. Stored outside `text`.
    */
   readonly definitionRevision?: number;
 }

@@ -59,7 +59,7 @@ export interface Node extends Voter {
   /** Removes a tombstone, unless the record has changed since this ballot. */
   collect(name: string, ballot: string): Promise<boolean>;
   /**
-   * Repairs these records' entries in the indexes behind `deleted`, which earlier versions may have left inconsistent.
+   * Repairs these records' entries in the indexes behind `deleted`, which may be stale in stored data.
    */
   relist(names: readonly string[]): Promise<void>;
 }

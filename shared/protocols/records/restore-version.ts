@@ -1,7 +1,7 @@
 /**
  * @module
  * The version that a write expects if it restores a key of a sorted store from a backup. It matches a key that is absent or
- * damaged. No store issues it, so earlier releases reject it like any other wrong version.
+ * damaged. No store issues it.
  */
 
 export const restoreVersion = (backupAtMs: number): string => `~restore-${backupAtMs}`;

@@ -131,7 +131,7 @@ export function evaluateWrite(
 }
 
 function retentionOf(ops: readonly KnownOp[], nowMs: number): Retention {
-  // All writes of the last minute count, because earlier versions evicted entries to make room for any kind of write.
+  // All writes of the last minute count, because a stored list may have lost entries to any kind of write.
   const recent = ops.filter((op) => sinceExpiryMs(op, nowMs) <= DEDUP_WINDOW_MS);
   if (recent.length < DEDUP_ENTRIES_MAX - 1) return {};
   const agesMs = recent.filter(({ body }) => body !== "").map((op) => sinceExpiryMs(op, nowMs));

@@ -3,7 +3,7 @@
 --
 -- `call` has the fields dead_key, letters_key, letters_max and now, and optionally error_text and is_permanent. Without
 -- error_text, the error stored in `held` is used. A letter is [deliveries, died_at_ms, holder, key, payload, last error
--- or '', 1 if permanent]. Earlier releases wrote only the first five.
+-- or '', 1 if permanent]. A stored letter may have only the first five.
 --
 -- add_letter returns false if the group or the store has no room for the letter, and otherwise appends its name to
 -- call.new_letters.

@@ -105,7 +105,7 @@ local function append_due(delayed_key, messages_key, streams, partitions, now)
     if score % 1 > 0 then
       has_head[partition] = true
     end
-    -- Parked messages wait until their partition's head is appended. If an older version appended it, they are due now.
+    -- Parked messages wait until their partition's head is appended. If the head is already gone, they are due now.
     if score >= PARKED_OFFSET then
       score = has_head[partition] and math.huge or score % PARKED_OFFSET
     end

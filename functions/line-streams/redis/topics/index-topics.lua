@@ -1,5 +1,5 @@
 #!lua flags=allow-key-locking
--- Rebuilds the sorted set of topics from the plain set that earlier releases wrote; see list-topics.lua. The cost
+-- Rebuilds the sorted set of topics from the plain set, which is always complete; see list-topics.lua. The cost
 -- depends on the number of topics, which is bounded.
 --
 -- KEYS[1]  topics (set): the names of the tenant's topics

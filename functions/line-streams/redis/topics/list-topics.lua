@@ -7,8 +7,8 @@
 -- ARGV[2]  upper bound
 -- ARGV[3]  limit: maximum number of results
 --
--- Returns { 'names', { name, ... } }, or { 'outdated' } if the two sets differ, because an earlier release writes only
---   the plain set.
+-- Returns { 'names', { name, ... } }, or { 'outdated' } if the two sets differ, as when topics were stored in the plain
+--   set alone.
 -- Retry: safe, read-only.
 
 local topics_key = KEYS[1]

@@ -4,8 +4,7 @@
 -- KEYS[1]     operation (string): the result of this call
 -- KEYS[2]     topics (set, no TTL): the tenant's topics
 -- KEYS[3]     names (sorted set, no TTL): the same names, for list-topics.lua
--- KEYS[4..5]  delayed, messages; see ../delayed/append-due.lua. An earlier release leaves them behind when it deletes a
---             topic
+-- KEYS[4..5]  delayed, messages; see ../delayed/append-due.lua. A deleted topic may have left them behind
 -- KEYS[6]     topic (hash, no TTL): `config`, and `g <group>` for each group
 -- KEYS[7..]   marks (hashes, no TTL), one per partition: a copy of `config` for producers. The first also has `defined`
 -- ARGV[1]     topic name

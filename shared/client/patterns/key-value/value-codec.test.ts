@@ -1,6 +1,6 @@
 import { runInNewContext } from "node:vm";
-import { it } from "vitest";
-import { BYTES_TYPE, JSON_OR_BYTES } from "./value-codec.ts";
+import { expectTypeOf, it } from "vitest";
+import { BYTES_TYPE, JSON_OR_BYTES, type ValueOf } from "./value-codec.ts";
 
 it("stores a Buffer and the bytes of another realm as bytes", ({ expect }) => {
   for (const value of [Buffer.from("hi"), runInNewContext("Uint8Array.of(104, 105).buffer")]) {
@@ -32,4 +32,9 @@ it.for<[contentType: string, text: string, value: unknown]>([
   expect(JSON_OR_BYTES.decode({ contentType, body: new TextEncoder().encode(text) })).toEqual(
     value,
   );
+});
+
+it("types a stored Buffer as the Uint8Array that a read returns", () => {
+  expectTypeOf<ValueOf<Buffer>>().toExtend<Uint8Array>();
+  expectTypeOf<ValueOf<Buffer>>().not.toHaveProperty("data");
 });

@@ -2,7 +2,7 @@
 -- Fragment: functions for expiring records.
 --
 -- A record stores its expiry as the entry `/version,,,9007199254740991,expires,ends_ms;` in front of its recent writes
--- (`ops`), so the expiry is copied wherever the record goes. Earlier releases keep the entry when they replace the
+-- (`ops`), so the expiry is copied wherever the record goes. A stored entry may have outlived its
 -- value, so it only applies to the version that it names. A tombstone has no version, so its entry, if any, has an
 -- empty one. That entry specifies how long garbage collection may be deferred.
 --

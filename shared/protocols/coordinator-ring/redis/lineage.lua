@@ -2,12 +2,12 @@
 -- Fragment: ballots and lineages, which reveal a leader that has lost its last writes (lineage.ts).
 --
 -- A lineage is the field `lineage` of a record: the epoch, the record's counter and those of its predecessors, each
--- followed by a space. Earlier releases leave the field behind when they replace the record, so it only applies to the
+-- followed by a space. A stored field may have outlived its record, so it only applies to the
 -- ballot that it starts with.
 --
 -- next_ballot(partition, epoch, old, now) issues the ballot that follows the record `old`, and returns its counter and
--- its lineage. A counter is at least the time in tenths of a millisecond. That is 14 digits, the most that the scripts
--- of earlier releases can format.
+-- its lineage. A counter is at least the time in tenths of a millisecond. That is 14 digits, the most that Lua formats
+-- exactly by default.
 --
 -- is_lineage_of(lineage, epoch, counter) returns whether the lineage starts with this ballot.
 --

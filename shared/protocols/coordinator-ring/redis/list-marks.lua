@@ -5,8 +5,8 @@
 -- ARGV[1]  cursor, '0' for the first page
 -- ARGV[2]  page size, as COUNT for HSCAN
 --
--- Returns { next cursor, { field, value, ... }, unmarked }. `unmarked` is the part of the digest that was written by
---   earlier releases, which set no marks, or nil if refresh-marks.lua has already covered it.
+-- Returns { next cursor, { field, value, ... }, unmarked }. `unmarked` is the part of the digest that stems from
+--   records without marks, or nil if refresh-marks.lua has already covered it.
 -- Retry: safe, read-only.
 
 local partition_key = KEYS[1]

@@ -8,8 +8,8 @@
 -- * update_digest(partition, old, epoch, counter) updates the digest for a record that gets a new ballot, or 0 for
 --   none.
 -- * save_partition(key, partition) stores the counter, the digest and the queued `partition.fields`. Call it before
---   storing records, so that no ballot is issued twice. Scripts of earlier releases leave no marks (marks.lua) and do
---   not update `marked_digest`, so its difference from the digest reveals their writes.
+--   storing records, so that no ballot is issued twice. Records that were stored without marks (marks.lua) are not in
+--   `marked_digest`, so its difference from the digest reveals them.
 -- * index_record(key, old, index, member) adds a new record to the index and removes its TTL. Call it first, because
 --   the index may be full.
 -- * store_from_args(key, old, at, fields) stores `fields` and the rest of the record whose RECORD_ARGS arguments start

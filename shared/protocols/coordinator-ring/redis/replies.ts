@@ -129,7 +129,7 @@ function decodeRecord(reply: RedisReply): RingRecord {
   };
 }
 
-/** Ignores a lineage that an earlier release has left behind, as `lineage_of` in `lineage.lua` does. */
+/** Ignores a lineage that has outlived its record, as `lineage_of` in `lineage.lua` does. */
 function lineageOf({ epoch, counter }: Ballot, stored: string): Lineage | undefined {
   const isCurrent = epoch === 0 ? stored !== "" : stored.startsWith(`${epoch} ${counter} `);
   return isCurrent ? parseLineage(stored) : undefined;

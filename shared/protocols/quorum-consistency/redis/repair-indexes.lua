@@ -1,5 +1,5 @@
 #!lua flags=allow-key-locking
--- Repairs the indexes of deleted records and of expiring values, in which earlier releases leave stale names.
+-- Repairs the indexes of deleted records and of expiring values, which may hold stale names.
 --
 -- KEYS[1..]  per name: record, its stripe's names of deleted records, its stripe's names of expiring values
 -- ARGV[1..]  record names
