@@ -1,7 +1,6 @@
 import { type Context, Hono } from "hono";
 import { cors } from "hono/cors";
 import { describe, expect, it } from "vitest";
-import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { patternsOf } from "../../../library/patterns-of.ts";
 import { CHECK_TIMEOUT_MS_MAX as timeoutMs } from "../../check.ts";
@@ -71,14 +70,13 @@ describe.for(["redis", "durable-objects"])("the option tenant, on %s", (store) =
   it("continues the counts of main", async () => {
     const env = newEnv();
     await service(GCRA, {}, env).get("/");
-    const { get, remaining } = service(GCRA, { tenant: "main" }, env);
+    const { get, remaining } = service(GCRA, { tenant: () => "main" }, env);
     await get("/");
     expect(await remaining("main")).toEqual([0]);
   });
 
   it("rejects a request without a valid tenant, and counts nothing", async () => {
-    spyOnLog("warn");
-    for (const option of [tenant, () => "no name", () => "app!", null, ""]) {
+    for (const option of [tenant, () => "no name", () => "app!", () => null, () => ""]) {
       const { get, remaining } = service(GCRA, { tenant: option });
       const response = await get("/");
       expect(await response.json()).toMatchObject({ status: 400, code: "bad_name" });
