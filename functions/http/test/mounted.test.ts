@@ -134,6 +134,11 @@ describe("mounted routes", () => {
       const reply = await app.request("/scores", post);
       return [reply.status, await reply.text()];
     };
+    expect(await answer({ tenantId: "shop", scopes: ["write"] })).toEqual([
+      500,
+      expect.stringContaining("has no option tenantId"),
+    ]);
+    expect(() => createMountableApp(routes, tenant as never)).toThrow("has no option tenant");
     expect(await answer(undefined)).toEqual([401, expect.any(String)]);
     expect(await answer(false)).toEqual([401, expect.any(String)]);
     expect(await answer("ann")).toEqual([500, expect.stringMatching(/^`caller` must return /)]);

@@ -315,6 +315,9 @@ describe("the tooling mount", () => {
 
   it("rejects invalid options at startup", ({ expect }) => {
     expect(() => tooling({ patterns: [leaderboard() as never] })).toThrow("without calling them");
+    expect(() => tooling({ patterns: ALL, caller: () => null } as never)).toThrow(
+      "no option caller",
+    );
     expect(() => withTooling({}, { patterns: ALL, path: "kv/" })).toThrow(
       "must start with a slash",
     );

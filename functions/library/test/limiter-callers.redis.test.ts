@@ -1,15 +1,15 @@
 /** The rules for callers and options that `rateLimit` and `upstashRateLimit` share. */
 import { type Context, Hono, type MiddlewareHandler } from "hono";
 import { describe, expect, it } from "vitest";
-import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
-import { withLongDeadline } from "../../../http/test/long-deadline.ts";
-import { leaderboard } from "../../../leaderboard/index.ts";
-import { patternsOf } from "../../../library/patterns-of.ts";
-import { session } from "../../../session-store/index.ts";
-import { CHECK_TIMEOUT_MS_MAX as timeoutMs } from "../../check.ts";
-import { rateLimit, rateLimiting } from "../../index.ts";
-import { Ratelimit, upstashRateLimit } from "../../upstash/index.ts";
-import { MONTH_MS } from "../fixture.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
+import { withLongDeadline } from "../../http/test/long-deadline.ts";
+import { leaderboard } from "../../leaderboard/index.ts";
+import { CHECK_TIMEOUT_MS_MAX as timeoutMs } from "../../rate-limiting/check.ts";
+import { rateLimit, rateLimiting } from "../../rate-limiting/index.ts";
+import { MONTH_MS } from "../../rate-limiting/test/fixture.ts";
+import { Ratelimit, upstashRateLimit } from "../../rate-limiting/upstash/index.ts";
+import { session } from "../../session-store/index.ts";
+import { patternsOf } from "../patterns-of.ts";
 
 const { redis } = useTestStores("redis");
 const ORIGIN = "https://app.test";
@@ -85,8 +85,12 @@ describe.for(Object.entries(LIMITERS))("%s", ([, limiter]) => {
     expect(await (await get("north")).text()).toContain("`cost` must be a number");
   });
 
-  it.for(["user", "apiKey", "address", "cost"])("rejects %s: undefined", (option) => {
+  it.for(["user", "apiKey", "address", "cost", "tenant"])("rejects %s: undefined", (option) => {
     expect(() => limiter({ [option]: undefined })).toThrow(option);
+  });
+
+  it("rejects an unknown option", () => {
+    expect(() => limiter({ userId: fromHeader })).toThrow("has no option userId");
   });
 });
 
