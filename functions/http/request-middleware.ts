@@ -8,7 +8,7 @@
 import type { Context, MiddlewareHandler } from "hono";
 import { LOG_SAMPLE_INTERVAL } from "../../shared/config/log-sample.ts";
 import type { StoreUsage } from "../../shared/kernel/store-calls/store-traffic.ts";
-import type { Deps, DepsFor } from "../runtime/deps.ts";
+import { clock, type Deps, type DepsFor } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
 import { applyCors, applySessionCors } from "./cors.ts";
 import { logSample } from "./log.ts";
@@ -16,7 +16,9 @@ import { neededNoStore, ownRequests } from "./metrics/own-calls.ts";
 import { UNMATCHED } from "./metrics/registry.ts";
 import { recordMetrics } from "./perform.ts";
 import { badHeader, uriTooLong } from "./problems/common-problems.ts";
-import { DEADLINE, DEADLINE_MS_DEFAULT } from "./request/headers.ts";
+import type { ErrorReply } from "./problems/problem.ts";
+import { DEADLINE, DEADLINE_MS_DEFAULT, SENT_AT } from "./request/headers.ts";
+import { deadlineAfterTransit } from "./request/sent-at.ts";
 import { respond, toErrorResult } from "./respond.ts";
 
 /**
@@ -28,13 +30,9 @@ const URL_CHARACTERS_MAX = 8_192;
 export function requestMiddleware(depsFor: DepsFor): MiddlewareHandler<AppEnv> {
   return async function requestMiddleware(c, next) {
     const startedAtMs = performance.now();
-    const deadlineHeader = c.req.header(DEADLINE.name);
-    const isDeadlineValid = deadlineHeader === undefined || DEADLINE.pattern.test(deadlineHeader);
+    const deadlineMs = parseDeadline(c);
     const deps = depsFor(c.env, {
-      deadlineMs:
-        deadlineHeader !== undefined && isDeadlineValid
-          ? Number(deadlineHeader)
-          : DEADLINE_MS_DEFAULT,
+      deadlineMs: typeof deadlineMs === "number" ? deadlineMs : DEADLINE_MS_DEFAULT,
       waitUntil: (work) => c.executionCtx.waitUntil(work),
       operation: () => operationName(c),
     });
@@ -43,9 +41,8 @@ export function requestMiddleware(depsFor: DepsFor): MiddlewareHandler<AppEnv> {
     c.set("url", url);
     if (url.length > URL_CHARACTERS_MAX) {
       c.res = respond(c, toErrorResult(c, uriTooLong(URL_CHARACTERS_MAX)));
-    } else if (!isDeadlineValid) {
-      const rejection = badHeader({ at: `header.${DEADLINE.name}`, message: DEADLINE.rule });
-      c.res = respond(c, toErrorResult(c, rejection));
+    } else if (typeof deadlineMs !== "number") {
+      c.res = respond(c, toErrorResult(c, deadlineMs));
     } else await next();
 
     setHeaders(c, deps);
@@ -62,6 +59,17 @@ export function requestMiddleware(depsFor: DepsFor): MiddlewareHandler<AppEnv> {
   };
 }
 
+/** Returns the time that the request has from now on, or its rejection. */
+function parseDeadline(c: Context<AppEnv>): number | ErrorReply {
+  const header = c.req.header(DEADLINE.name);
+  if (header !== undefined && !DEADLINE.pattern.test(header))
+    return badHeader({ at: `header.${DEADLINE.name}`, message: DEADLINE.rule });
+  const deadlineMs = Number(header ?? DEADLINE_MS_DEFAULT);
+  const sentAt = c.req.method === "GET" ? undefined : c.req.header(SENT_AT.name);
+  if (sentAt === undefined) return deadlineMs;
+  return deadlineAfterTransit({ sentAt, deadlineMs, nowMs: clock() });
+}
+
 function operationName(c: Context<AppEnv>): string {
   return c.get("endpoint")?.operation ?? UNMATCHED;
 }
@@ -70,6 +78,7 @@ function setHeaders(c: Context<AppEnv>, { requestId, config, traffic }: Deps): v
   const [spent, objectTrips] = [traffic.spent(), traffic.objectTrips()];
   const { headers } = c.res;
   headers.set("Kv-Request-Id", requestId);
+  headers.set("Kv-Time", `${Math.floor(clock())}`);
   headers.set("Kv-Cost", `trips=${spent.trips}, requests=${spent.requests}`);
   if (objectTrips > 0) headers.set("Kv-Object-Trips", String(objectTrips));
   headers.set("Server-Timing", serverTiming(spent));

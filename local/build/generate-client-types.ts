@@ -56,7 +56,7 @@ interface Field {
 const PROBLEM_TYPE = "application/problem+json";
 const JSON_TYPE = "application/json";
 /** The client has dedicated options for these headers. */
-const CLIENT_MANAGED_HEADERS = new Set(["Idempotency-Key", "Kv-Deadline-Ms"]);
+const CLIENT_MANAGED_HEADERS = new Set(["Idempotency-Key", "Kv-Deadline-Ms", "Kv-Sent-At"]);
 const NO_CONTENT = new Set(["204", "304"]);
 
 /** @param regenerateCommand the command that regenerates the file */

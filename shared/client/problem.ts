@@ -43,7 +43,7 @@ export interface Problem<Code extends string = string> {
   readonly neverApplied?: boolean;
   /** With `retry_too_late`, or in place of `neverApplied` on a busy key: no such attempt was applied in this many milliseconds. */
   readonly remembersMs?: number;
-  /** With `retry_too_late`: the service's time. */
+  /** With `retry_too_late` and `not_in_time`: the service's time. */
   readonly checkedAt?: number;
   /** With `stale_fence`: the highest fencing token that was used. */
   readonly highest?: number;

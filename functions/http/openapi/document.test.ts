@@ -132,6 +132,7 @@ describe("the OpenAPI document", () => {
         { name: "limit", in: "query", schema: { type: "integer", minimum: 1, maximum: 1_000 } },
         { name: "Idempotency-Key", in: "header" },
         { name: "Kv-Deadline-Ms", in: "header" },
+        { name: "Kv-Sent-At", in: "header" },
       ],
       requestBody: {
         required: true,
@@ -152,8 +153,8 @@ describe("the OpenAPI document", () => {
       "503",
     ]);
     expect(post?.responses["409"]).toMatchObject({
-      description: "Conflict `board_differs`",
-      "x-error-codes": ["board_differs"],
+      description: "Conflict `board_differs` `not_in_time`",
+      "x-error-codes": ["board_differs", "not_in_time"],
     });
     expect(JSON.stringify(post?.responses?.["200"])).toContain("ETag");
   });

@@ -8,7 +8,7 @@ import { PATTERNS } from "../../../shared/patterns.ts";
 import { VERSION } from "../../../shared/version.ts";
 import type { EndpointSpec } from "../endpoint.ts";
 import { getEndpointSpec } from "../hono-routes.ts";
-import { DEADLINE, type RequestHeader } from "../request/headers.ts";
+import { DEADLINE, type RequestHeader, SENT_AT } from "../request/headers.ts";
 import { buildResponses, COMMON_HEADERS, ProblemSchema } from "./responses.ts";
 import {
   BINARY_CONTENT,
@@ -153,11 +153,11 @@ function buildOperation(spec: EndpointSpec, order: number): Operation {
 }
 
 /** Path, query and header parameters of an operation; every operation takes a deadline. */
-function buildParameters({ params, query, headers = [] }: EndpointSpec): Parameter[] {
+function buildParameters({ params, query, headers = [], mutates }: EndpointSpec): Parameter[] {
   return [
     ...buildFieldParameters("path", params),
     ...buildFieldParameters("query", query),
-    ...[...headers, DEADLINE].map(headerParameter),
+    ...[...headers, DEADLINE, ...(mutates ? [SENT_AT] : [])].map(headerParameter),
   ];
 }
 

@@ -44,7 +44,7 @@ export const ProblemSchema = z
     checkedAt: z
       .int()
       .optional()
-      .meta({ description: "With `retry_too_late`: the service's time, for `firstSentAt`" }),
+      .meta({ description: "With `retry_too_late` and `not_in_time`: the service's time" }),
     retryAfterMs: z
       .int()
       .optional()
@@ -56,6 +56,7 @@ export const ProblemSchema = z
 /** Common response headers, as components that responses refer to. */
 export const COMMON_HEADERS = headerObjects({
   "Kv-Request-Id": "The id of this request in the service's log",
+  "Kv-Time": "The service's time in milliseconds since 1970, for `Kv-Sent-At`",
   "Kv-Cost":
     "`trips=N, requests=N`: sequential round trips to stores, and total requests to stores",
   "Kv-Object-Trips":
@@ -69,6 +70,7 @@ export const COMMON_HEADERS = headerObjects({
 
 const COMMON_HEADER_REFS = headerRefs(
   "Kv-Request-Id",
+  "Kv-Time",
   "Kv-Cost",
   "Kv-Object-Trips",
   "Server-Timing",
@@ -151,6 +153,7 @@ export function problemCodes(spec: EndpointSpec): ReadonlyMap<number, ReadonlySe
     add(400, "bad_body", "malformed_json");
     add(415, "unsupported_media_type");
   }
+  if (spec.mutates) add(409, "not_in_time");
   add(414, "uri_too_long");
   add(500, "internal");
   if (spec.credential !== undefined) add(503, "not_configured");

@@ -31,6 +31,14 @@ export const DEADLINE: RequestHeader = {
   description: `How long the caller waits, in milliseconds from the request's arrival. Default ${DEADLINE_MS_DEFAULT}.`,
 };
 
+export const SENT_AT: RequestHeader = {
+  name: "Kv-Sent-At",
+  pattern: /^\d{1,15}$/,
+  rule: "must be an integer of milliseconds since 1970, given once",
+  description:
+    "When the request was sent, in milliseconds since 1970 by the service's clock (`Kv-Time`). The deadline then starts at most 250 ms after this time, so a delayed write cannot take effect after you have given up.",
+};
+
 /** Elements of a list may be empty (RFC 9110 section 5.6.1). */
 const LIST_SEPARATORS = "[ \\t,]*";
 /** A weak tag is treated as strong, because an edge server that compresses a response weakens its tag. */

@@ -56,8 +56,10 @@ export function connect(
     requester(async (route, input) => {
       const endsAtMs = performance.now() + DEADLINE_MS_MAX;
       const { writeInDoubt = new WriteInDoubt() } = input;
-      let result = await call(service, route, { ...input, writeInDoubt });
-      while (hasResponded && result.error?.retryable && isSafeToRetry(route, input.body)) {
+      const mayRetry = isSafeToRetry(route, input.body);
+      const shared = { ...input, writeInDoubt, isResentByCaller: mayRetry };
+      let result = await call(service, route, shared);
+      while (hasResponded && result.error?.retryable && mayRetry) {
         const { outcome, retryAfterMs = 0 } = result.error;
         const pauseMs = Math.max(PAUSE_MS, retryAfterMs);
         if (outcome === "applied" || performance.now() + pauseMs >= endsAtMs) break;
@@ -65,7 +67,7 @@ export function connect(
         await pause(pauseMs, signal);
         const deadlineMs = endsAtMs - performance.now();
         if (signal.aborted || deadlineMs < RETRY_TIME_MS_MIN) break;
-        result = await call(service, route, { ...input, deadlineMs, writeInDoubt });
+        result = await call(service, route, { ...shared, deadlineMs });
       }
       return result;
     });

@@ -26,6 +26,8 @@ interface RetryRules {
   readonly waitsOutOutages?: true;
   /** The cache is only an optimization, so its failures are not retried. */
   readonly isCacheCall?: true;
+  /** A late copy of the write destroys nothing, so it need not expire in transit. */
+  readonly mayArriveLate?: true;
   /** After this error code, a retry could do harm, even though the failed attempt was not applied. */
   readonly unsafeAfter?: string;
 }
@@ -36,7 +38,10 @@ const IDEMPOTENT_FOR_A_DAY: RetryRules = {
   kind: "idempotent",
   forgetsAfterMs: CALLER_RESULT_TTL_MS,
 };
-const LEASE_WRITE: RetryRules = { kind: "idempotent", waitsOutOutages: true };
+const HARMLESS_WRITE: RetryRules = { kind: "idempotent", mayArriveLate: true };
+const LEASE_WRITE: RetryRules = { ...HARMLESS_WRITE, waitsOutOutages: true };
+const LOCK_REQUEST: RetryRules = { waitsOutOutages: true, mayArriveLate: true };
+const LIMIT_CHECK: RetryRules = { mayArriveLate: true };
 const KEYED_WRITE: RetryRules = { kind: "keyed" };
 const KEY_VALUE_WRITE: RetryRules = { kind: "keyed", forgetsWhenBusy: true };
 
@@ -48,21 +53,21 @@ const RULES: Readonly<Record<string, RetryRules>> = {
   "PUT /bloom-sstable/stores/{store}/keys/{key}": KEY_VALUE_WRITE,
   "POST /bloom-sstable/stores/{store}/keys/{key}/increment": KEY_VALUE_WRITE,
   "POST /bloom-sstable/stores/{store}/mget": READ,
-  "POST /cache-aside/invalidate": IDEMPOTENT_WRITE,
+  "POST /cache-aside/invalidate": HARMLESS_WRITE,
   "DELETE /cache-aside/items/{id}": KEY_VALUE_WRITE,
   "PUT /cache-aside/items/{id}": KEY_VALUE_WRITE,
   "GET /cache-aside/loaded/{id}": { ...READ, isCacheCall: true },
-  "PUT /cache-aside/loaded/{id}": { ...IDEMPOTENT_WRITE, isCacheCall: true },
-  "POST /cache-aside/loaded/{id}/heartbeat": { ...IDEMPOTENT_WRITE, isCacheCall: true },
+  "PUT /cache-aside/loaded/{id}": { ...HARMLESS_WRITE, isCacheCall: true },
+  "POST /cache-aside/loaded/{id}/heartbeat": { ...HARMLESS_WRITE, isCacheCall: true },
   "POST /cache-aside/mget": READ,
   "DELETE /coordinator-ring/keys/{key}": KEY_VALUE_WRITE,
   "PUT /coordinator-ring/keys/{key}": KEY_VALUE_WRITE,
   "POST /coordinator-ring/mget": READ,
-  "POST /distributed-lock/{space}/acquire": { waitsOutOutages: true },
+  "POST /distributed-lock/{space}/acquire": LOCK_REQUEST,
   "POST /distributed-lock/{space}/fences/{resource}/check": LEASE_WRITE,
   // Once the nodes are back, a forced release could end a newer holder's lease.
   "DELETE /distributed-lock/{space}/locks/{name}": { unsafeAfter: "too_few_nodes" },
-  "POST /distributed-lock/{space}/locks/{name}/acquire": { waitsOutOutages: true },
+  "POST /distributed-lock/{space}/locks/{name}/acquire": LOCK_REQUEST,
   "POST /distributed-lock/{space}/locks/{name}/heartbeat": LEASE_WRITE,
   "POST /distributed-lock/{space}/locks/{name}/release": LEASE_WRITE,
   "POST /leaderboard/boards/{board}/members/ranks": READ,
@@ -76,17 +81,24 @@ const RULES: Readonly<Record<string, RetryRules>> = {
   "POST /line-streams/topics/{topic}/groups/{group}/extend": LEASE_WRITE,
   "POST /line-streams/topics/{topic}/groups/{group}/nack": LEASE_WRITE,
   "PUT /line-streams/topics/{topic}/groups/{group}/paused": KEYED_WRITE,
+  "POST /line-streams/topics/{topic}/groups/{group}/poll": { mayArriveLate: true },
   "POST /line-streams/topics/{topic}/groups/{group}/retry-now": IDEMPOTENT_WRITE,
-  "POST /line-streams/topics/{topic}/groups/{group}/tickets": IDEMPOTENT_WRITE,
+  "POST /line-streams/topics/{topic}/groups/{group}/tickets": HARMLESS_WRITE,
   "POST /line-streams/topics/{topic}/messages": KEYED_WRITE,
   "DELETE /quorum-consistency/keys/{key}": KEY_VALUE_WRITE,
   "PUT /quorum-consistency/keys/{key}": KEY_VALUE_WRITE,
   "POST /quorum-consistency/mget": READ,
+  "POST /rate-limiting/check": LIMIT_CHECK,
+  "POST /rate-limiting/limiter/check": LIMIT_CHECK,
   "POST /rate-limiting/limiter/limited": READ,
+  "POST /rate-limiting/limiter/reserve": LIMIT_CHECK,
   "POST /rate-limiting/limiter/settle": KEYED_WRITE,
   "POST /rate-limiting/limiter/usage": READ,
+  "POST /rate-limiting/policies/{policy}/check": LIMIT_CHECK,
+  "POST /rate-limiting/policies/{policy}/reserve": LIMIT_CHECK,
   "POST /rate-limiting/policies/{policy}/settle": KEYED_WRITE,
   "POST /rate-limiting/policies/{policy}/usage": READ,
+  "POST /rate-limiting/upstash": LIMIT_CHECK,
   "POST /session-store/session/cart/{sku}/add": KEYED_WRITE,
   "POST /session-store/sessions": { ...KEYED_WRITE, forgetsAfterMs: MINUTE_MS },
   "DELETE /sharding-replica/keys/{key}": KEY_VALUE_WRITE,
@@ -103,6 +115,8 @@ export function retryRules(route: string): RetryRules {
 }
 
 export const isRead = (route: string): boolean => retryRules(route).kind === "read";
+export const expiresInTransit = (route: string): boolean =>
+  !isRead(route) && !retryRules(route).mayArriveLate;
 export const takesIdempotencyKey = (route: string): boolean => retryRules(route).kind === "keyed";
 
 /** Whether the operation may be retried although it may have been applied. */

@@ -187,7 +187,10 @@ it("a retried batch is applied once, although its first attempt arrives two minu
   let arrive: (() => Promise<Response>) | undefined;
   const delaying = clientOf(undefined, (deliver) => async (url, init) => {
     if (arrive) return await deliver(url, init);
-    arrive = () => deliver(url, { ...init, signal: null });
+    // Without its time, as over plain HTTP, the request does not expire in transit.
+    const headers = new Headers(init.headers);
+    headers.delete("Kv-Sent-At");
+    arrive = () => deliver(url, { ...init, headers, signal: null });
     throw new TypeError("fetch failed");
   });
   const { version } = await delaying.store(store).batch([], { increments });
