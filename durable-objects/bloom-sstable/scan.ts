@@ -1,3 +1,4 @@
+import type { Clock, Sleep } from "../../shared/kernel/time.ts";
 import { createRun, merge, type Run } from "./compaction/merge.ts";
 import { tableIterator } from "./compaction/table-iterator.ts";
 import { Corrupt, lostWriteLocation } from "./corruption.ts";
@@ -28,6 +29,8 @@ export interface Range extends KeyRange {
   readonly hasValues?: boolean;
   /** A content type. Values of this type end after their first newline, and all others are empty. */
   readonly firstLineOf?: string | undefined;
+  /** For this long, garbage does not end a page that is still empty. Default: 0. */
+  readonly skipMs?: number | undefined;
 }
 
 export interface Page {
@@ -91,6 +94,39 @@ export async function scan(state: ScanSource, range: Range, deps: ScanDeps): Pro
     deps.onGarbage({ range: { from, end, ...lastKeyBound }, needsFlush: page.needsFlush });
   }
   return { entries, after };
+}
+
+/**
+ * Repeats `scan` until it finds an entry, or `skipMs` have passed. All steps read the same state, because a batch that is
+ * written between two of them would show only in part.
+ *
+ * @param source must not change
+ * @throws Corrupt
+ */
+export function scanPastGarbage(
+  source: ScanSource,
+  range: Range,
+  deps: ScanDeps & { readonly clock: Clock; readonly sleep: Sleep },
+): Promise<Page> {
+  const endsAtMs = deps.clock() + (range.skipMs ?? 0);
+  return source.pins.during(async () => {
+    let page = await scan(source, range, deps);
+    while (page.entries.length === 0 && page.after !== null && deps.clock() < endsAtMs) {
+      // Lets other calls run, and the clock advance.
+      await deps.sleep(1);
+      const rest = range.isReversed ? { end: page.after } : { from: `${page.after}\0` };
+      page = await scan(source, { ...range, ...rest }, deps);
+    }
+    return page;
+  });
+}
+
+/** Returns the store's current state as a source that later writes do not change, and the memory that this takes. */
+export function frozenSource(state: StoreState): { source: ScanSource; memoryBytes: number } {
+  const { levels, reader, pins } = state;
+  const memtable = state.copyMemtables();
+  const recent: ScanSource["recent"] = (range, limit) => [memtable.list(range, limit)];
+  return { source: { levels, reader, pins, recent }, memoryBytes: memtable.bytes };
 }
 
 /** Accumulates entries until the page is full. */

@@ -8,7 +8,7 @@
  * 3. Writers come first: a snapshot ends as soon as they need its memory or its disk space.
  */
 import type { After, Clock, Timer } from "../../shared/kernel/time.ts";
-import type { Page, ScanSource } from "./scan.ts";
+import { frozenSource, type Page, type ScanSource } from "./scan.ts";
 import type { StoreState } from "./store-state.ts";
 import type { MemoryAccount, MemoryHolder } from "./write/isolate-memory.ts";
 
@@ -95,14 +95,11 @@ export class Snapshots implements MemoryHolder {
     const open = [...this.#open];
     const [evicted] = open.find(([, { isFinished }]) => isFinished) ?? open[0] ?? [];
     if (evicted !== undefined && open.length >= SNAPSHOTS_MAX) this.#close(evicted);
-    const { levels, reader, pins } = state;
-    const memtable = state.copyMemtables();
-    pins.hold(levels.flat());
-    account.add(memtable.bytes);
+    const { source, memoryBytes } = frozenSource(state);
+    state.pins.hold(source.levels.flat());
+    account.add(memoryBytes);
     account.makeRoom(clock());
-    const recent: ScanSource["recent"] = (range, limit) => [memtable.list(range, limit)];
-    const source = { levels, reader, pins, recent };
-    return { source, memoryBytes: memtable.bytes, isShared: false, isFinished: false };
+    return { source, memoryBytes, isShared: false, isFinished: false };
   }
 
   #closeAfter(name: string, delayMs: number): void {

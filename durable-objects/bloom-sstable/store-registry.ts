@@ -3,7 +3,7 @@
  * Registers a store, because the platform cannot list Durable Objects by name. The registry is itself a store: the
  * object `<instance>`, with one key `<tenant>/<store>` per store.
  *
- * A store registers only once: before its first write or, if it has data but no entry, on its first call.
+ * A store registers only once: before the first write that can succeed or, if it has data but no entry, on its first call.
  * Destroying the store removes its entry.
  */
 import { requireKv } from "../../shared/config/old-runtime.ts";

@@ -5,7 +5,7 @@
  * Invariants:
  * 1. A 2xx is returned only after Redis has confirmed that the old value is removed and that no read in progress can
  *    cache a value it loaded earlier. Only `async` responds sooner.
- * 2. A write takes effect at most once, no matter how often or how late its copies arrive (`edge_kv_items_write_v4`).
+ * 2. A write takes effect at most once, no matter how often or how late its copies arrive (`edge_kv_items_write_v5`).
  * 3. The invalidation of an applied write stays in the outbox until Redis has confirmed it. If this request cannot
  *    complete it, a later request does (`outbox-scheduler.ts`).
  * 4. A delete invalidates the cache even if the item does not exist, because the invalidation of an earlier delete may

@@ -18,7 +18,9 @@ async function corsList(name: string, method: string): Promise<string[] | undefi
   const app = createApp(createDepsFor());
   const headers = { Origin: "https://app.example", "Access-Control-Request-Method": "PUT" };
   const env = inOtherIsolate({ CORS_ORIGINS: "*" });
-  const response = await app.request("/sharding-replica/keys/a", { method, headers }, env, { waitUntil() {} } as never);
+  const response = await app.request("/sharding-replica/keys/a", { method, headers }, env, {
+    waitUntil() {},
+  } as never);
   return response.headers.get(name)?.split(", ");
 }
 

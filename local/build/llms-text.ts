@@ -153,7 +153,7 @@ ${read("local/build/llms-app.txt").replace(/^<!--.*\n/gm, "")}
 
 ${common}
 
-Expected results are values, such as \`allowed: false\`, or \`null\` for a missing key. Failures are thrown as a \`KvError\`: branch on its \`code\`. Catch it before it leaves your \`fetch\` handler, because workerd sends no response for an uncaught error with \`retryable: true\`. On a busy key, a retry that may have come too late throws \`retry_too_late\` with the outcome \`unknown\`. Over HTTP, a write can still land after \`unknown\`. For money, give a store batch an \`idempotencyKey\`, and retry it with that key.
+Expected results are values, such as \`allowed: false\`, or \`null\` for a missing key. Failures are thrown as a \`KvError\`: branch on its \`code\`. Catch it before it leaves your \`fetch\` handler, because workerd sends no response for an uncaught error with \`retryable: true\`. On a busy key, a retry that may have come too late throws \`retry_too_late\` with the outcome \`unknown\`. For money, give a store's batch or increment an \`idempotencyKey\`, and retry it with that key.
 
 ${rules.join("\n\n")}
 

@@ -1,7 +1,7 @@
 /**
  * @module
  * Persists the operation IDs and results of recent writes, so that retries are still recognized after a restart.
- * Batches with an Idempotency-Key are retained longer, and are looked up by that key.
+ * Batches and increments with the caller's own Idempotency-Key are retained longer, and are looked up by that key.
  *
  * The results of a write group are serialized together into the group's log row, because a separate row would cost as
  * much as the write itself. The table `ops` holds the results of groups that have no log row, or whose log rows have
@@ -56,7 +56,7 @@ export interface CopyCheckpoint {
 }
 
 export class OpRows {
-  /** Batch results, keyed by Idempotency-Key. */
+  /** The results of batches and increments, keyed by Idempotency-Key. */
   readonly batches: MirroredRows;
   readonly #sql: Sql;
   /** The place of each result that has been copied into a full row. */

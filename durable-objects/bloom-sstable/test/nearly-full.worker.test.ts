@@ -23,7 +23,7 @@ it("warns near the Free plan's limit, and reports the Paid plan's once it has ou
       databaseSize.mockReturnValue(sizeBytes);
       const op = { id: `${sizeBytes}`, body: "", nonce: "" };
       const write = { key: "a", by: 1, op, expiresAtMs: Date.now() + 60_000 };
-      await object.increment({ ...write, condition: { kind: "none" } });
+      await object.applyIncrement({ ...write, condition: { kind: "none" } });
       expect(warn).toHaveBeenCalledTimes(warnings);
       expect(await object.stats()).toMatchObject({ answer: { limitBytes } });
     }

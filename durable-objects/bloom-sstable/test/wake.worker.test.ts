@@ -106,7 +106,7 @@ describe("waking a store with many tables and a long history", () => {
         expect([get.written, list.written]).toEqual([0, 0]);
         const increment = (id: string) =>
           wake(state, (object) =>
-            object.increment({
+            object.applyIncrement({
               key: "views",
               by: 1,
               op: { id, body: "", nonce: id },

@@ -8,6 +8,8 @@ import {
   decodeIncrementFailure,
 } from "../../../durable-objects/bloom-sstable/write-results.ts";
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
+import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
+import type { RecordWrite } from "../../../shared/protocols/records/write-types.ts";
 import { type RetriedCall, writeUnlessForgotten } from "../../http/key-value/late-retry.ts";
 import { proofOfNoWrite, rejectKey } from "../../http/key-value/problems.ts";
 import { idempotencyMismatch, staleFence } from "../../http/problems/common-problems.ts";
@@ -34,12 +36,13 @@ export async function incrementKey(
   const id = idempotencyKey === undefined ? op.id : shortHash(`${op.id} ${key}`);
   const fence = parseFence(call);
   const condition = { kind: "none", ...(fence !== null && { fence }) } as const;
-  const reply = await writeUnlessForgotten(call, { op: { ...op, id }, condition }, (sent) =>
-    writeUntilKnown(call, (stub, expiresAtMs) => {
-      const write = { key, by, min, max, ttlMs, ...sent, expiresAtMs };
-      return stub.increment(write);
-    }),
-  );
+  const isLasting = idempotencyKey !== undefined && !idempotencyKey.startsWith(MINUTE_KEY_PREFIX);
+  const send = (sent: Pick<RecordWrite, "op" | "condition">) =>
+    writeUntilKnown(call, (stub, expiresAtMs) =>
+      stub.applyIncrement({ key, by, min, max, ttlMs, ...sent, isLasting, expiresAtMs }),
+    );
+  const write = { op: { ...op, id }, condition };
+  const reply = await (isLasting ? send(write) : writeUnlessForgotten(call, write, send));
   if (reply instanceof ErrorReply) return reply;
   // The store remembers applied increments, so a rejection means that no earlier attempt took effect either.
   const written = reply.kind === "ambiguous" ? reply.rejection : reply;

@@ -13,7 +13,6 @@ import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { toBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import { keyCursor, type Order, parseKeyCursor } from "../../http/key-value/key-cursor.ts";
 import { fitIntoResponse, type ReadItem } from "../../http/key-value/mget-and-list-schema.ts";
-import { skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
 import { json, jsonOrBytes } from "../../http/reply.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import type { StoreRef } from "../store-calls.ts";
@@ -57,8 +56,8 @@ function encodeCursor(list: ListRef, key: string): string {
 const listName = ({ tenant, store }: StoreRef) => `${tenant}/${store}`;
 const listOrder = ({ isReversed }: ListRef): Order => (isReversed ? "2" : "1");
 
-/** Ends a listing whose snapshot is lost. */
-const BAD_CURSOR_PAGE = { items: [], next: null, isBadCursor: true };
+/** The share of the remaining time in which the store may skip deleted and expired keys. */
+const SKIP_SHARE = 3 / 4;
 
 const SNAPSHOT_LOST = {
   detail:
@@ -72,31 +71,17 @@ export async function listKeys(call: StoreCall, params: z.output<typeof LIST.que
   const list = { ...getStoreRef(call), isReversed };
   const after = cursor === "" ? null : parseKeyCursor(listName(list), cursor, listOrder(list));
   if (cursor !== "" && !after?.startsWith(prefix)) return reject("bad_cursor");
-  const { attempts } = call.deps;
-  let { snapshot } = params;
-  const page = await skipEmptyPages(attempts.deadline, async (from: string | null) => {
-    const previous = from ?? after;
-    const query: ListQuery = {
-      prefix,
-      limit,
-      isReversed,
-      hasValues: params.values === "true",
-      firstLineOf,
-      snapshot,
-      ...(previous === null
-        ? { start, end }
-        : remainingRange({ start, end, isReversed }, previous)),
-    };
-    const listResult = await withReplyMemory(call, LIST_REPLY_MEMORY, () =>
-      attemptRead(attempts, (timeoutMs) =>
-        callRequestStore(call, (stub) => stub.scan(query), { timeoutMs }),
-      ),
-    );
-    if (listResult === null) return BAD_CURSOR_PAGE;
-    snapshot = listResult.snapshot;
-    return { ...listResult, isBadCursor: false };
+  const page = await readPage(call, {
+    prefix,
+    limit,
+    isReversed,
+    hasValues: params.values === "true",
+    firstLineOf,
+    snapshot: params.snapshot,
+    ...(after === null ? { start, end } : remainingRange({ start, end, isReversed }, after)),
   });
-  if (page.isBadCursor) return reject("bad_cursor", snapshot === undefined ? {} : SNAPSHOT_LOST);
+  if (page === null) return reject("bad_cursor", SNAPSHOT_LOST);
+  const { snapshot } = page;
   const next = page.next === null ? null : encodeCursor(list, page.next);
   const items = page.items.map(({ key, version, type, value, expiresInMs }) => {
     return { key, version, contentType: type, bytes: value, expiresInMs };
@@ -108,6 +93,25 @@ export async function listKeys(call: StoreCall, params: z.output<typeof LIST.que
       ...position,
     };
   });
+}
+
+/**
+ * Returns null if the query's snapshot is lost. Callers mistake an empty page for the end, so after one, the store starts over
+ * with most of the remaining time. Continuing from its cursor would mix two states in one page.
+ */
+async function readPage(call: StoreCall, query: ListQuery): Promise<ListResult | null> {
+  const { attempts } = call.deps;
+  const scan = (sent: ListQuery, timeoutMs: number) =>
+    callRequestStore(call, (stub) => stub.scan(sent), { timeoutMs });
+  const page = await withReplyMemory(call, LIST_REPLY_MEMORY, () =>
+    attemptRead(attempts, (timeoutMs) => scan(query, timeoutMs)),
+  );
+  if (page === null || page.items.length > 0 || page.next === null) return page;
+  // After a failure, the next request starts behind the empty page, and reports the error if it recurs.
+  return await withReplyMemory(call, LIST_REPLY_MEMORY, () => {
+    const leftMs = attempts.deadline.remainingMs();
+    return scan({ ...query, snapshot: page.snapshot, skipMs: SKIP_SHARE * leftMs }, leftMs);
+  }).catch(() => page);
 }
 
 /** Compares keys as the store sorts them, which differs from the order of JavaScript strings. */

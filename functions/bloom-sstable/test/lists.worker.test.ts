@@ -108,6 +108,34 @@ describe("a list of measurements", () => {
     expect(await fetchPage("start=b&end=z")).toEqual([[], null]);
   });
 
+  it("shows all or none of a batch that is written while it skips deleted keys", async ({
+    expect,
+    onTestFinished,
+  }) => {
+    const { call } = newStore(exports.default, inject("apiKey"));
+    const batch = (operations: readonly object[]) =>
+      call("POST", "/batch", { body: { operations } });
+    for (let from = 0; from < 11_000; from += 1_000) {
+      await batch(Array.from({ length: 1_000 }, (_, at) => ({ delete: { key: `m${from + at}` } })));
+    }
+    // After each scan, a batch puts a key on either side of the deleted ones.
+    const { scan } = SstableStore.prototype;
+    const spy = vi.spyOn(SstableStore.prototype, "scan");
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementation(async function (this: SstableStore, query) {
+      const page = await scan.call(this, query);
+      const content = { type: "text/plain", value: new Uint8Array() };
+      await this.applyBatch({
+        operations: ["a", "z"].map((key) => ({ key, content })),
+        op: { id: crypto.randomUUID(), body: "", nonce: "" },
+        expiresAtMs: Date.now() + 10_000,
+      });
+      return page;
+    });
+    const { items } = (await call("GET", "/keys")).body as Listed;
+    expect(items[0]?.key).toBe("a");
+  });
+
   it("omits values on request", async ({ expect }) => {
     const { list } = await filled();
     const { items } = await list({ values: "false", limit: "1" });

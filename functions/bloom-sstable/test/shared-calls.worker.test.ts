@@ -151,6 +151,6 @@ describe("parallel calls to a store", () => {
       method === "many" ? fail(send) : send(method),
     );
     expect((await times(3, () => store.increment("a"))).toSorted()).toEqual([2, 3, 4]);
-    expect([...new Set(requests)]).toEqual(["many 3", "increment"]);
+    expect([...new Set(requests)]).toEqual(["many 3", "applyIncrement"]);
   });
 });

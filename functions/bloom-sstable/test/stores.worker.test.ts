@@ -43,6 +43,24 @@ describe.for(Object.entries(TRANSPORTS))("one store per customer, %s", ([, conne
     }
   });
 
+  it("does not list a store that has only rejected writes", async ({ expect }) => {
+    const [kv, prefix] = [connect(), newName()];
+    const store = kv.store(prefix);
+    const put = { key: "log", value: 1 };
+    const writes = await Promise.allSettled([
+      store.set("a", 1, { ifVersion: "*" }),
+      store.delete("a", { ifVersion: "7" }),
+      store.increment("a", { by: -1, min: 0 }),
+      store.batch([{ put }], { checks: [{ key: "customer", ifVersion: "*" }] }),
+      store.batch([{ put }], { increments: [{ key: "seats", max: 0 }] }),
+    ]);
+    expect(writes).toMatchObject(Array(5).fill({ reason: { outcome: "not_applied" } }));
+    await store.get("a");
+    expect(await all(kv.stores({ prefix }))).toEqual([]);
+    await store.set("a", 1, { ifAbsent: true });
+    expect(await all(kv.stores({ prefix }))).toHaveLength(1);
+  });
+
   it("rejects every kind of write after destroy, including a replay", async ({ expect }) => {
     const store = connect().store(newName());
     const signUp = () =>

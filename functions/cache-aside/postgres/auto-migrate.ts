@@ -10,8 +10,8 @@
  *    is written so that only this service's tables can match it. The isolate caches which names exist.
  * 3. One request per isolate applies the schema while the others wait. After a failure, no request tries again for
  *    `MIGRATION_BACKOFF_MS`.
- * 4. If tables from before format 14 cannot be migrated, they are still read (`loadItem`), and written with the function
- *    that came with them. The migration drops that function.
+ * 4. If the tables of an earlier format cannot be migrated, they are still read (`loadItem`), and written with the newest
+ *    function that came with them.
  * 5. The items count as lost only if the catalog confirms it. A dropped sequence, or a pooled connection with another
  *    client's search path, causes the same errors.
  */
@@ -31,6 +31,9 @@ const ATTEMPTS_MAX = 50;
 
 /** How often a statement is sent in the hope of a connection that can see the table. */
 const CONNECTION_ATTEMPTS_MAX = 4;
+
+/** The current write function, and those of the tables from before formats 22 and 14. */
+const WRITE_FUNCTIONS = ["items_write_v5(", "items_write_v4(", "items_write_v3("] as const;
 
 /** After a failed migration, writes go straight to the function of the unmigrated tables for this long. */
 export const WRITE_FALLBACK_MS = 60_000;
@@ -58,6 +61,8 @@ export interface MigrationState {
   /** Whether a migration is running or has failed. Expires after `MIGRATION_BACKOFF_MS`. */
   readonly progress: BoundedCache<"running" | "failed">;
   isUnprefixed: boolean;
+  /** Until `writeFallbackUntilMs`, the index in `WRITE_FUNCTIONS` at which writes start. */
+  writeFallback: number;
   writeFallbackUntilMs: number;
   /** Whether a statement has succeeded since the last check for a lost table. */
   hasSeenTable: boolean;
@@ -67,6 +72,7 @@ export function createMigrationState(): MigrationState {
   return {
     progress: boundedCache({ entriesMax: 1, ttlMs: MIGRATION_BACKOFF_MS }),
     isUnprefixed: false,
+    writeFallback: 0,
     writeFallbackUntilMs: 0,
     hasSeenTable: false,
   };
@@ -118,10 +124,11 @@ export function withAutoMigration(
   };
   return {
     async query(text, parameters, options) {
-      const fallback = forUnmigratedTables(text);
-      let statement = clock() < state.writeFallbackUntilMs ? fallback : text;
+      const isWrite = text.includes(WRITE_FUNCTIONS[0]);
+      let fallback = isWrite && clock() < state.writeFallbackUntilMs ? state.writeFallback : 0;
       for (let attempt = 1; ; attempt += 1) {
         try {
+          const statement = text.replace(WRITE_FUNCTIONS[0], WRITE_FUNCTIONS[fallback] ?? "");
           const rows = await queryWithFallback(statement, parameters, options);
           state.hasSeenTable = true;
           return rows;
@@ -133,21 +140,17 @@ export function withAutoMigration(
           continue;
         }
         const isFailed = progress.get(PROGRESS_KEY, clock()) === "failed";
-        const canFallBack = isFailed && statement !== fallback;
+        const canFallBack = isFailed && isWrite && fallback + 1 < WRITE_FUNCTIONS.length;
+        fallback = canFallBack ? fallback + 1 : 0;
+        state.writeFallback = fallback;
         state.writeFallbackUntilMs = canFallBack ? clock() + WRITE_FALLBACK_MS : 0;
         if ((isFailed && !canFallBack) || attempt === ATTEMPTS_MAX) throw schemaMissingError();
-        statement = canFallBack ? fallback : text;
         if (canFallBack) continue;
         if (progress.get(PROGRESS_KEY, clock()) === undefined) await migrate();
         else await jitteredPause(attempts, { minMs: POLL_INTERVAL_MS, maxMs: POLL_INTERVAL_MS });
       }
     },
   };
-}
-
-/** Returns the write for tables from before format 14. Other statements are unchanged. */
-function forUnmigratedTables(text: string): string {
-  return text.replace("items_write_v4(", "items_write_v3(");
 }
 
 function schemaMissingError(): UpstreamError {

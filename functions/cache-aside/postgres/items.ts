@@ -1,6 +1,6 @@
 /**
  * @module
- * Reads and writes items in Postgres, with one statement each. `schema.sql` has the tables and `edge_kv_items_write_v4`.
+ * Reads and writes items in Postgres, with one statement each. `schema.sql` has the tables and `edge_kv_items_write_v5`.
  */
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type {
@@ -44,7 +44,7 @@ export type ItemWriteResult =
   | { readonly kind: "mismatch" }
   | { readonly kind: "expired"; readonly storeNowMs: number };
 
-/** Error code that `edge_kv_items_write_v4` raises when an item cannot record another write or rejection. */
+/** Error code that `edge_kv_items_write_v5` raises when an item cannot record another write or rejection. */
 export const TOO_MANY_OPS = "KV001";
 
 /** Maximum number of unexpired applied writes that an item records for deduplication. */
@@ -57,7 +57,7 @@ export const UNEXPIRED_REJECTIONS_MAX = 256;
 export const IDEMPOTENCY_TTL_MS = 60_000;
 
 const WRITE_SQL =
-  "SELECT kind, at_version, created, replayed, now_ms FROM edge_kv_items_write_v4($1, $2, $3, $4::json, $5, $6, $7, $8, $9, $10)";
+  "SELECT kind, at_version, created, replayed, now_ms FROM edge_kv_items_write_v5($1, $2, $3, $4::json, $5, $6, $7, $8, $9, $10)";
 
 /** Sends one attempt of a write. A retry with the same operation ID changes nothing and returns the first result. */
 export async function writeItem(

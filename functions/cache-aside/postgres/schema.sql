@@ -13,8 +13,7 @@ DECLARE
   is_visible boolean;
   original_path CONSTANT text := current_setting('search_path');
   name_prefix text;
-  existing_tables regclass[];
-  new_table regclass;
+  open_table regclass;
 BEGIN
   -- Requests wait for this statement, so fail fast if another transaction has locked the tables. It is retried later.
   PERFORM set_config('lock_timeout', '500ms', true);
@@ -39,25 +38,14 @@ BEGIN
   -- Work in the schema of an existing table. Otherwise, an empty table in an earlier schema of the path would hide it.
   PERFORM set_config('search_path', relnamespace::regnamespace::text, true)
     FROM pg_class WHERE oid = to_regclass(name_prefix || 'items');
-  existing_tables := ARRAY[to_regclass(name_prefix || 'items'), to_regclass(name_prefix || 'items_outbox')];
 
   EXECUTE replace($tables$
-  -- A schema-diffing tool may have dropped the sequence. Versions must never repeat, including those of deleted rows, so
-  -- its replacement starts at the clock in microseconds, which advances faster than any sequence is used.
-  DO $sequence$ BEGIN
-    IF to_regclass('edge_kv_items_version') IS NULL THEN
-      CREATE SEQUENCE edge_kv_items_version;
-      IF to_regclass('edge_kv_items') IS NOT NULL THEN
-        PERFORM setval('edge_kv_items_version',
-            greatest(max(version) + 1, (extract(epoch FROM clock_timestamp()) * 1000000)::bigint), false)
-          FROM edge_kv_items;
-      END IF;
-    END IF;
-  END $sequence$;
+  CREATE SEQUENCE IF NOT EXISTS edge_kv_items_version;
 
   -- value       the JSON text exactly as it was sent (json, because jsonb rewrites numbers and rejects \u0000);
   --             null for a tombstone, which records the writes to an item that does not exist
-  -- version     from the sequence; 0 if the item never had a value
+  -- version     above the item's previous version, and at least the clock in microseconds, so that it never repeats even if
+  --             a schema-diffing tool restarts the sequence; 0 if the item never had a value
   -- ops         recent writes, by operation ID: {"u": latest expiry of its copies, in ms; "b": hash of the body, or ""
   --             for a write without an idempotency key; "n": nonce of the request that got the first result;
   --             "k": kind of that result; "v": its version; "c": whether it created the item}
@@ -91,7 +79,8 @@ BEGIN
   CREATE OR REPLACE FUNCTION edge_kv_items_new_version() RETURNS trigger
     LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $version$
   BEGIN
-    NEW.version := nextval(format('%I.edge_kv_items_version', TG_TABLE_SCHEMA)::regclass);
+    NEW.version := greatest(nextval(format('%I.edge_kv_items_version', TG_TABLE_SCHEMA)::regclass),
+      OLD.version + 1, (extract(epoch FROM clock_timestamp()) * 1000000)::bigint);
     RETURN NEW;
   END
   $version$;
@@ -139,7 +128,7 @@ BEGIN
   -- A connection keeps this function's plans, so one that was made for a small table would still scan it after it has
   -- grown. Triggers inherit both settings. Before Postgres 18, a scan that they cannot avoid would look expensive enough
   -- to be compiled on every write.
-  CREATE OR REPLACE FUNCTION edge_kv_items_write_v4(
+  CREATE OR REPLACE FUNCTION edge_kv_items_write_v5(
     p_instance text, p_tenant text, p_id text, p_value json, p_op text, p_body text, p_nonce text,
     p_expires_at_ms bigint, p_only_if text, p_only_version text,
     OUT kind text, OUT at_version bigint, OUT created boolean, OUT replayed boolean, OUT now_ms bigint
@@ -157,6 +146,7 @@ BEGIN
     unexpired_count int;
     is_present      boolean;
     is_rejected     boolean;
+    version_min     bigint;
   BEGIN
     -- An item that does not exist gets a tombstone, so that there is a row to lock. Another request may
     -- delete it between the two statements, if it is old.
@@ -230,15 +220,16 @@ BEGIN
       RAISE EXCEPTION 'too many writes of one item' USING ERRCODE = 'KV001';
     END IF;
 
+    version_min := greatest(item.version + 1, (extract(epoch FROM clock_timestamp()) * 1000000)::bigint);
     IF is_rejected THEN
       kind := 'refused';
       at_version := CASE WHEN is_present THEN item.version END;
     ELSIF p_value IS NULL THEN
       kind := 'deleted';
-      at_version := CASE WHEN is_present THEN nextval('edge_kv_items_version') END;
+      at_version := CASE WHEN is_present THEN greatest(nextval('edge_kv_items_version'), version_min) END;
     ELSE
       kind := 'written';
-      at_version := nextval('edge_kv_items_version');
+      at_version := greatest(nextval('edge_kv_items_version'), version_min);
       created := NOT is_present;
     END IF;
 
@@ -268,19 +259,29 @@ BEGIN
   END
   $write$;
 
+  -- Workers of 0.16.0 call this during a deploy. Its own body would issue versions below those of the new function.
+  CREATE OR REPLACE FUNCTION edge_kv_items_write_v4(
+    p_instance text, p_tenant text, p_id text, p_value json, p_op text, p_body text, p_nonce text,
+    p_expires_at_ms bigint, p_only_if text, p_only_version text,
+    OUT kind text, OUT at_version bigint, OUT created boolean, OUT replayed boolean, OUT now_ms bigint
+  ) LANGUAGE sql AS 'SELECT * FROM edge_kv_items_write_v5($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)';
+
   -- Tables from before format 14 come with this function. It ignores `rejections`, so it must not outlive the migration.
   DROP FUNCTION IF EXISTS edge_kv_items_write_v3;
   $tables$, 'edge_kv_', name_prefix);
 
-  -- Neon's Data API can grant its two roles every new table. The policy compares names, because those roles may not
-  -- exist yet. Existing tables are left alone: it would widen their own policies, and break another role's pg_dump.
-  FOR new_table IN
-    VALUES (to_regclass(name_prefix || 'items')), (to_regclass(name_prefix || 'items_outbox'))
-    EXCEPT SELECT unnest(existing_tables)
+  -- Neon's Data API can grant its two roles every table. The policy compares names, because those roles may not exist
+  -- yet. A table with policies or row-level security is left alone: another policy would widen access to it, and
+  -- enabling the app's own could lock its roles out.
+  FOR open_table IN
+    SELECT c.oid FROM pg_class c
+      WHERE c.oid IN (to_regclass(name_prefix || 'items'), to_regclass(name_prefix || 'items_outbox'))
+        AND NOT c.relrowsecurity AND NOT EXISTS (SELECT FROM pg_policy WHERE polrelid = c.oid)
+      ORDER BY c.relname
   LOOP
     EXECUTE format(
-      $$CREATE POLICY edge_kv_no_data_api ON %s USING (current_user NOT IN ('authenticated', 'anonymous'))$$, new_table);
-    EXECUTE format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', new_table);
+      $$CREATE POLICY edge_kv_no_data_api ON %s USING (current_user NOT IN ('authenticated', 'anonymous'))$$, open_table);
+    EXECUTE format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', open_table);
   END LOOP;
 
   PERFORM set_config('search_path', original_path, true);

@@ -1,9 +1,10 @@
 /** @module A sorted store's bounded increments, alone and in a batch. */
-import { describe, it } from "vitest";
+import { describe, it, vi } from "vitest";
 import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import type { BatchIncrement, IncrementOptions, KvError, Store } from "../index.ts";
 import { intercepted, newName, TRANSPORTS } from "./transports.ts";
 
+const HOUR_MS = 3_600_000;
 const TAKE = { by: -1, min: 0 };
 const OUT_OF_RANGE = {
   code: "out_of_range",
@@ -83,6 +84,23 @@ describe.for(Object.entries(TRANSPORTS))("a counter %s", ([, transport]) => {
       expect(await once({ max: 5, ttlMs: 500_000 })).toEqual(first);
       expect(await once({ max: 0 })).toBe("idempotency_mismatch");
       expect(await store.entry(KEY)).toMatchObject({ value: 1, expiresInMs: expect.any(Number) });
+    });
+
+    it("counts once for a day under the caller's own key", async ({ expect, onTestFinished }) => {
+      const store = await storeWith(0);
+      const pay = (by = 50) => orCode(add(store, { by, idempotencyKey: "payment-1" }));
+      const first = await pay();
+      const { now } = Date;
+      const clock = vi.spyOn(Date, "now");
+      onTestFinished(() => clock.mockRestore());
+      clock.mockImplementation(() => now() + 23 * HOUR_MS);
+      // Any write evicts what the store remembers for only a minute.
+      await add(store, {});
+      expect([await pay(), await pay(60)]).toEqual([first, "idempotency_mismatch"]);
+      expect(await store.get(KEY)).toBe(51);
+      clock.mockImplementation(() => now() + 25 * HOUR_MS);
+      await pay();
+      expect(await store.get(KEY)).toBe(101);
     });
 
     it("confirms that it never applied, after a rejection was lost", async ({ expect }) => {

@@ -51,7 +51,10 @@ const RULES: Readonly<Record<string, RetryRules>> = {
   "POST /bloom-sstable/stores/{store}/batch": { ...KEY_VALUE_WRITE, retainsOwnKeys: true },
   "DELETE /bloom-sstable/stores/{store}/keys/{key}": KEY_VALUE_WRITE,
   "PUT /bloom-sstable/stores/{store}/keys/{key}": KEY_VALUE_WRITE,
-  "POST /bloom-sstable/stores/{store}/keys/{key}/increment": KEY_VALUE_WRITE,
+  "POST /bloom-sstable/stores/{store}/keys/{key}/increment": {
+    ...KEY_VALUE_WRITE,
+    retainsOwnKeys: true,
+  },
   "POST /bloom-sstable/stores/{store}/mget": READ,
   "POST /cache-aside/invalidate": HARMLESS_WRITE,
   "DELETE /cache-aside/items/{id}": KEY_VALUE_WRITE,

@@ -22,8 +22,8 @@ beforeAll(async () => {
   redis = directRedis(inject("redis").port);
   postgres = await directPostgres();
   await postgres.query(schema, []);
-  // Larger than other numbers in results, so that a version can be recognized by its value.
-  await postgres.query("ALTER SEQUENCE edge_kv_items_version RESTART WITH 1000000", []);
+  // Ahead of the clock, so that versions are consecutive, and can be recognized by their value.
+  await postgres.query("ALTER SEQUENCE edge_kv_items_version RESTART WITH 5000000000000000", []);
 });
 
 afterAll(async () => {

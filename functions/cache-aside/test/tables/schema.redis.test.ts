@@ -1,4 +1,3 @@
-import { readFile } from "node:fs/promises";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { directPostgres } from "../../../../local/testing/stores/direct-stores.ts";
@@ -24,6 +23,7 @@ import schema from "../../postgres/schema.sql";
 import { EARLIER_SCHEMA } from "./legacy-schema.ts";
 import schemaOf060 from "./schema-0.6.0.sql";
 import schemaOf070 from "./schema-0.7.0.sql";
+import schemaOf0160 from "./schema-0.16.0.sql";
 
 const ITEM = { instance: "test", tenant: "app", id: "stock" };
 
@@ -58,9 +58,6 @@ function startIsolate(beforeQuery: () => unknown = () => {}) {
   return { time, onLost, query, write };
 }
 
-const readDatabasesPage = () =>
-  readFile(new URL("../../../../docs/databases.md", import.meta.url), "utf8");
-
 const ABSENT = { kind: "absent" } as const;
 const REPLAYED_REJECTION = { kind: "refused", isReplayed: true };
 const NOW_MS = "(extract(epoch FROM clock_timestamp()) * 1000)::bigint";
@@ -74,6 +71,11 @@ const writeInSql = (name: string, { count = 1, onlyIf = "any", using = "v3" } = 
 const expireIn = (column: "ops" | "rejections", ms: number) =>
   sql(`UPDATE edge_kv_items SET ${column} = (
     SELECT jsonb_object_agg(key, jsonb_set(value, '{u}', to_jsonb(${NOW_MS} + ${ms}))) FROM jsonb_each(${column}))`);
+
+const becomeNewRole = (role: string) =>
+  run(`CREATE ROLE ${role}; GRANT USAGE ON SCHEMA public TO ${role};
+    GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO ${role};
+    GRANT USAGE ON edge_kv_items_version TO ${role}; SET ROLE ${role}`);
 
 const number = async (query: string) => Number((await sql(`SELECT (${query}) AS n`))[0]?.["n"]);
 const rejections = () => number("SELECT count(*) FROM edge_kv_items, jsonb_each(rejections)");
@@ -115,10 +117,10 @@ describe("rejected writes", () => {
   });
 
   it("never evict an applied write", async () => {
-    await writeInSql("race", { count: 130, onlyIf: "absent", using: "v4" });
+    await writeInSql("race", { count: 130, onlyIf: "absent", using: "v5" });
     await expireIn("ops", -2_000);
     await expireIn("rejections", -1);
-    expect(await writeInSql("other", { using: "v4" })).toEqual([
+    expect(await writeInSql("other", { using: "v5" })).toEqual([
       { kind: "written", replayed: "f" },
     ]);
     expect(await write("first")).toMatchObject({ kind: "written", isReplayed: true });
@@ -147,7 +149,7 @@ describe("the database of 0.6.0", () => {
     await writeInSql("lost", { count: UNEXPIRED_WRITES_MAX - 1, onlyIf: "absent" });
     await expireIn("ops", 600_000);
     const { write } = startIsolate();
-    expect(await write("valid")).toMatchObject({ kind: "written", version: "2" });
+    expect(await write("valid")).toMatchObject({ kind: "written", isCreated: false });
     expect(await write("won1")).toMatchObject({ version: "1", isReplayed: true });
     expect(await write("lost1", ABSENT)).toMatchObject(REPLAYED_REJECTION);
   });
@@ -196,7 +198,7 @@ describe("the database of 0.6.0", () => {
 
   it("is migrated in place when another schema comes first in the search path", async () => {
     await sql("SET search_path = other, public");
-    expect(await startIsolate().write("a")).toMatchObject({ version: "2", isCreated: false });
+    expect(await startIsolate().write("a")).toMatchObject({ isCreated: false });
   });
 });
 
@@ -226,12 +228,52 @@ describe("a dropped sequence", () => {
     expect(await version()).toBe(9e15 + 1);
   });
 
-  it("that 0.6.0 restarted at 1 can be fixed as documented", async () => {
-    await startIsolate().write("a");
-    await sql("DROP SEQUENCE edge_kv_items_version");
-    await sql(schemaOf060);
-    await sql(/SELECT setval[^;]*/.exec(await readDatabasesPage())?.[0] ?? "");
-    await writeInSql("b");
+  it("that a schema tool recreates repeats no version, even of a deleted row or in SQL", async () => {
+    const { write } = startIsolate();
+    const restart = () => sql("ALTER SEQUENCE edge_kv_items_version RESTART");
+    const versions: number[] = [];
+    for (const step of [
+      () => write("a"),
+      () => write("b"),
+      () => sql("UPDATE edge_kv_items SET value = '2'"),
+      () => sql("DELETE FROM edge_kv_items").then(() => write("c")),
+    ]) {
+      await step();
+      versions.push(await version());
+      await restart();
+    }
+    expect(versions).toEqual([...new Set(versions)].sort((a, b) => a - b));
+  });
+});
+
+describe("the database of 0.16.0", () => {
+  beforeEach(async () => {
+    await sql(schemaOf0160);
+    await writeInSql("old", { using: "v4" });
+  });
+
+  it("keeps its records, and the versions of both releases keep rising", async () => {
+    const { write } = startIsolate();
+    expect(await write("old1")).toMatchObject({ version: "1", isReplayed: true });
+    expect(await write("a", { kind: "version", version: "1" })).toMatchObject({ kind: "written" });
+    const before = await version();
+    await writeInSql("older", { using: "v4" });
+    expect(await version()).toBeGreaterThan(before);
+  });
+
+  it("serves a role that does not own it, before and after the owner migrates it", async () => {
+    spyOnLog("warn");
+    await becomeNewRole("worker");
+    const { write, query, time } = startIsolate();
+    expect(await write("a")).toMatchObject({ version: "2" });
+    query.mockClear();
+    await write("b");
+    expect(query).toHaveBeenCalledOnce();
+    await sql("RESET ROLE");
+    await sql(schema);
+    await sql("SET ROLE worker");
+    time.nowMs += WRITE_FALLBACK_MS;
+    await write("c");
     expect(await version()).toBeGreaterThan(1e15);
   });
 });
@@ -252,18 +294,18 @@ describe("the items table", () => {
       );
       await write("a");
       spoiled = count;
-      expect(await write("b")).toMatchObject({ version: "2" });
+      expect(await write("b")).toMatchObject({ isCreated: false });
       spoiled = Number.POSITIVE_INFINITY;
       await expect(write("c")).rejects.toMatchObject({ outcome: "not_applied" });
       spoiled = 0;
-      expect(await write("c")).toMatchObject({ version: "3" });
+      expect(await write("c")).toMatchObject({ isCreated: false });
       expect(onLost).not.toHaveBeenCalled();
     },
   );
 
   it.each([
     [0, "DROP TABLE edge_kv_items_outbox"],
-    [0, "DROP FUNCTION edge_kv_items_write_v4"],
+    [0, "DROP FUNCTION edge_kv_items_write_v5"],
     [1, "DROP TABLE edge_kv_items; CREATE TABLE items (id int)"],
     [1, "CREATE TABLE other.edge_kv_items (LIKE edge_kv_items); DROP TABLE edge_kv_items"],
   ])("raises %i alerts after %s", async (alerts, statements) => {
@@ -277,10 +319,6 @@ describe("the items table", () => {
 
 describe("row-level security", () => {
   const DENIED = { storeCode: "42501" };
-  const becomeNewRole = (role: string) =>
-    run(`CREATE ROLE ${role}; GRANT USAGE ON SCHEMA public TO ${role};
-      GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO ${role};
-      GRANT USAGE ON edge_kv_items_version TO ${role}; SET ROLE ${role}`);
   const securedTables = () =>
     sql(`SELECT relname, relrowsecurity, polname, pg_get_expr(polqual, polrelid)
       FROM pg_class c LEFT JOIN pg_policy ON polrelid = c.oid
@@ -288,24 +326,25 @@ describe("row-level security", () => {
 
   it.each(["authenticated", "anonymous"])("keeps the role %s out of new tables", async (role) => {
     await startIsolate().write("a");
+    const written = await version();
     await becomeNewRole(role);
     for (const table of ["edge_kv_items", "edge_kv_items_outbox"]) {
       expect(await sql(`SELECT id FROM ${table}`)).toEqual([]);
       await run(`UPDATE ${table} SET version = 9; DELETE FROM ${table}`);
     }
     await expect(startIsolate().write("b")).rejects.toMatchObject(DENIED);
-    await expect(writeInSql("c", { using: "v4" })).rejects.toMatchObject(DENIED);
+    await expect(writeInSql("c", { using: "v5" })).rejects.toMatchObject(DENIED);
     await sql("RESET ROLE");
-    expect(await version()).toBe(1);
-    expect(await number("SELECT version FROM edge_kv_items_outbox")).toBe(1);
+    expect(await version()).toBe(written);
+    expect(await number("SELECT version FROM edge_kv_items_outbox")).toBe(written);
   });
 
   it("admits a Worker that does not own the tables, even as a member of authenticated", async () => {
     await startIsolate().write("a");
     await becomeNewRole("worker");
     await run("RESET ROLE; CREATE ROLE authenticated ROLE worker; SET ROLE worker");
-    expect(await startIsolate().write("b")).toMatchObject({ version: "2", isCreated: false });
-    expect(await loadItem(postgres, ITEM, 30_000)).toMatchObject({ version: "2" });
+    expect(await startIsolate().write("b")).toMatchObject({ isCreated: false });
+    expect(await loadItem(postgres, ITEM, 30_000)).toMatchObject({ value: "1" });
     const listing = { ...ITEM, prefix: "st", after: "", limit: 10, ids: "" };
     expect((await listItems(postgres, listing, 30_000)).items).toMatchObject([{ id: "stock" }]);
     await expireIn("ops", -60_001);
@@ -318,39 +357,40 @@ describe("row-level security", () => {
     await sql(schemaOf070);
     expect(await securedTables()).toMatchObject([{ relrowsecurity: "t" }, { relrowsecurity: "t" }]);
     await becomeNewRole("worker");
-    expect(await startIsolate().write("b")).toMatchObject({ version: "2", isCreated: false });
+    expect(await startIsolate().write("b")).toMatchObject({ isCreated: false });
   });
 
   it.each([
     ["edge_kv_items", schemaOf070],
     ["items", EARLIER_SCHEMA],
-  ])("is not added to an existing table %s", async (_, tables) => {
+  ])("is added to an existing table %s by the first write", async (table, tables) => {
     await sql(tables);
-    await sql(schema);
-    expect(await securedTables()).toEqual([]);
+    await startIsolate().write("a");
+    const secured = { relrowsecurity: "t", polname: "edge_kv_no_data_api" };
+    expect(await securedTables()).toMatchObject([
+      { relname: table, ...secured },
+      { relname: `${table}_outbox`, ...secured },
+    ]);
   });
 
-  it("is the same after the documented upgrade step as on new tables", async () => {
-    await sql(schema);
-    const expected = await securedTables();
-    await sql("DROP TABLE edge_kv_items, edge_kv_items_outbox");
-    await sql(schemaOf070);
-    await run(/CREATE POLICY[^`]*(?=;)/.exec(await readDatabasesPage())?.[0] ?? "");
-    expect(await securedTables()).toEqual(expected);
-  });
-
-  it("is added to a table that has to be recreated", async () => {
-    await sql(schemaOf070);
-    await sql("DROP TABLE edge_kv_items_outbox");
-    await sql(schema);
-    expect(await securedTables()).toMatchObject([{ relname: "edge_kv_items_outbox" }]);
-  });
+  const OWN_POLICY = "CREATE POLICY own ON edge_kv_items USING (tenant = current_user)";
+  const ENABLE = "ALTER TABLE edge_kv_items ENABLE ROW LEVEL SECURITY";
+  it.each([OWN_POLICY, ENABLE, `${OWN_POLICY}; ${ENABLE}`])(
+    "leaves a table alone after the app's %s",
+    async (statements) => {
+      await sql(schemaOf070);
+      await run(statements);
+      const before = await securedTables();
+      await startIsolate().write("a");
+      expect(await securedTables()).toMatchObject([...before, { relname: "edge_kv_items_outbox" }]);
+    },
+  );
 });
 
 it("a write never scans the table, even with a plan that was made while it was small", async () => {
   const writeItems = (
     name: string,
-  ) => `PERFORM edge_kv_items_write_v4('test', 'app', '${name}' || n, '1', 'op',
+  ) => `PERFORM edge_kv_items_write_v5('test', 'app', '${name}' || n, '1', 'op',
     'hash', 'nonce', ${NOW_MS} + 13000, 'any', NULL) FROM generate_series(1, 20) n`;
   const scans = "pg_stat_get_xact_numscans('edge_kv_items'::regclass)";
   await sql(schema);

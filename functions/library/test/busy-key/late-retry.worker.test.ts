@@ -155,7 +155,7 @@ describe("a late retry of an increment or a batch", () => {
     expect(await kv.store(store).get("n")).toBeNull();
 
     await retryBoth(store, { idempotencyKey: "mine" });
-    expect(await kv.store(store).get("n")).toBe(1);
+    expect(await kv.store(store).get("n")).toBe(2);
     const ifVersion = (await kv.store(store).entry("n"))?.version;
     const body = { operations: [{ delete: { key: "n", ifVersion } }] };
     await request(`POST ${STORE}/batch`, { ...LATE, path: { store }, body });

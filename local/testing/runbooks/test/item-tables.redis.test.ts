@@ -21,47 +21,21 @@ rehearse("databases.md", "Row-level security", (page) => {
   it("hides old tables from the Data API, but not from others", async ({ app, expect }) => {
     const sql = await startItems(app);
     await sql(readRepositoryFile("functions/cache-aside/test/tables/schema-0.7.0.sql"));
-    const items = retrying(app.client().items);
-    await writeKeys(items, "old");
     await sql(`CREATE ROLE authenticated; CREATE ROLE reports;
       GRANT ALL ON ALL TABLES IN SCHEMA public TO authenticated, reports`);
-    const visibleTo = (role: string) => sql(`SET ROLE ${role}; SELECT id FROM edge_kv_items`);
-    expect(await visibleTo("authenticated")).toHaveLength(KEYS.length);
     expect(await sql(page.command("pg_tables"))).toEqual([]);
 
-    for (const table of ["edge_kv_items ", "edge_kv_items_outbox "]) {
-      await sql(page.command(`ON ${table}`));
-      await expect(sql(page.command(`ON ${table}`))).rejects.toThrow("already exists");
-      await sql(page.command(`TABLE ${table}`));
-      await sql(page.command(`TABLE ${table}`));
-    }
+    const items = retrying(app.client().items);
+    await writeKeys(items, "new");
+    const visibleTo = (role: string) => sql(`SET ROLE ${role}; SELECT id FROM edge_kv_items`);
     expect(await sql(page.command("pg_tables"))).toHaveLength(2);
     expect(await visibleTo("authenticated")).toEqual([]);
     expect(await visibleTo("reports")).toHaveLength(KEYS.length);
-    await writeKeys(items, "new", KEYS.slice(1));
-    expect(await readKeys(items)).toEqual({ old: 1, new: KEYS.length - 1 });
+    expect(await readKeys(items)).toEqual({ new: KEYS.length });
   });
 });
 
-rehearse("databases.md", "Names in Postgres", (page) => {
-  it("keeps the versions of a recreated sequence from repeating", async ({ app, expect }) => {
-    const sql = await startItems(app);
-    const { items } = app.client();
-    const digits = Number(page.quote(/(\d+) digits/));
-    // The first call creates the tables, which can outlast its deadline on a busy machine.
-    await retrying(items).get("stock");
-    const stale = await items.set("stock", "first");
-    await writeKeys(retrying(items), "old");
-    await sql("DROP SEQUENCE edge_kv_items_version; CREATE SEQUENCE edge_kv_items_version");
-    expect(await items.set("stock", "second")).toMatchObject({ version: stale.version });
-    expect(stale.version).not.toHaveLength(digits);
-
-    await sql(page.command("setval"));
-    await sql(page.command("setval"));
-    expect((await items.set("stock", "third")).version).toHaveLength(digits);
-    expect(await readKeys(items)).toEqual({ old: KEYS.length });
-  });
-
+rehearse("databases.md", "Names in Postgres", () => {
   it("recreates a dropped sequence with the next write", async ({ app, expect }) => {
     const sql = await startItems(app);
     const { items } = app.client();
@@ -72,8 +46,7 @@ rehearse("databases.md", "Names in Postgres", (page) => {
     const update = () => sql("UPDATE edge_kv_items SET value = '1' RETURNING id");
     await expect(update()).rejects.toThrow("edge_kv_items_version");
 
-    const { version } = await items.set("stock", "second");
-    expect(version).toHaveLength(Number(page.quote(/(\d+) digits/)));
+    await items.set("stock", "second");
     expect(await update()).toEqual([{ id: "stock" }]);
   });
 });

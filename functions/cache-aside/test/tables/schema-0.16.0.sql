@@ -1,0 +1,302 @@
+-- The items table and its outbox. The outbox lists items whose old value may still be cached, because Redis has not
+-- confirmed the invalidation.
+--
+-- This is a single statement, because Neon's HTTP API accepts one statement per request. It is idempotent, and safe to
+-- apply concurrently. A function whose behavior changes gets a new version in its name, because two versions of the
+-- Worker run side by side during a deploy.
+--
+-- Before format 5, the names had no `edge_kv_` prefix. Existing tables keep their names, because other programs write to
+-- them and older Workers may still be running. `auto-migrate.ts` detects which names are in use.
+DO $schema$
+DECLARE
+  -- Whether the legacy `items` table is visible in the search path; null if there is no such table.
+  is_visible boolean;
+  original_path CONSTANT text := current_setting('search_path');
+  name_prefix text;
+  existing_tables regclass[];
+  new_table regclass;
+BEGIN
+  -- Requests wait for this statement, so fail fast if another transaction has locked the tables. It is retried later.
+  PERFORM set_config('lock_timeout', '500ms', true);
+  PERFORM pg_advisory_xact_lock(5205101901);
+
+  -- A table named `items` may belong to another application. Ours has all these columns, and an outbox next to it.
+  SELECT pg_table_is_visible(c.oid) INTO is_visible
+    FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+    WHERE to_regclass('edge_kv_items') IS NULL
+      AND c.relname = 'items' AND n.nspname = ANY (current_schemas(false))
+      AND to_regclass(format('%I.items_outbox', n.nspname)) IS NOT NULL
+      AND '{instance,tenant,id,value,version,ops,deleted_at,updated_at}' <@ ARRAY(
+        SELECT a.attname::text FROM pg_attribute a WHERE a.attrelid = c.oid AND NOT a.attisdropped)
+    ORDER BY 1 DESC;
+  IF NOT is_visible THEN
+    RAISE EXCEPTION 'The table items of edge-kv-patterns is hidden by another table items, in a schema that comes first'
+      USING HINT = 'Rename it: see "Names in Postgres" in docs/upgrades.md.';
+  END IF;
+
+  name_prefix := CASE WHEN is_visible THEN '' ELSE 'edge_kv_' END;
+
+  -- Work in the schema of an existing table. Otherwise, an empty table in an earlier schema of the path would hide it.
+  PERFORM set_config('search_path', relnamespace::regnamespace::text, true)
+    FROM pg_class WHERE oid = to_regclass(name_prefix || 'items');
+  existing_tables := ARRAY[to_regclass(name_prefix || 'items'), to_regclass(name_prefix || 'items_outbox')];
+
+  EXECUTE replace($tables$
+  -- A schema-diffing tool may have dropped the sequence. Versions must never repeat, including those of deleted rows, so
+  -- its replacement starts at the clock in microseconds, which advances faster than any sequence is used.
+  DO $sequence$ BEGIN
+    IF to_regclass('edge_kv_items_version') IS NULL THEN
+      CREATE SEQUENCE edge_kv_items_version;
+      IF to_regclass('edge_kv_items') IS NOT NULL THEN
+        PERFORM setval('edge_kv_items_version',
+            greatest(max(version) + 1, (extract(epoch FROM clock_timestamp()) * 1000000)::bigint), false)
+          FROM edge_kv_items;
+      END IF;
+    END IF;
+  END $sequence$;
+
+  -- value       the JSON text exactly as it was sent (json, because jsonb rewrites numbers and rejects \u0000);
+  --             null for a tombstone, which records the writes to an item that does not exist
+  -- version     from the sequence; 0 if the item never had a value
+  -- ops         recent writes, by operation ID: {"u": latest expiry of its copies, in ms; "b": hash of the body, or ""
+  --             for a write without an idempotency key; "n": nonce of the request that got the first result;
+  --             "k": kind of that result; "v": its version; "c": whether it created the item}
+  -- deleted_at  null while there is a value
+  CREATE TABLE IF NOT EXISTS edge_kv_items (
+    instance   text        NOT NULL,
+    tenant     text        NOT NULL,
+    id         text        NOT NULL,
+    value      json,
+    version    bigint      NOT NULL,
+    ops        jsonb       NOT NULL DEFAULT '{}',
+    deleted_at timestamptz,
+    updated_at timestamptz NOT NULL,
+    PRIMARY KEY (instance, tenant, id),
+    CHECK ((value IS NULL) = (deleted_at IS NOT NULL))
+  );
+
+  -- Recent writes whose condition did not hold, in the format of `ops`. They have their own column because the write
+  -- function of 0.6.0 trims `ops` by age alone. ALTER TABLE blocks reads even with IF NOT EXISTS, so check first.
+  DO $column$ BEGIN
+    IF NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = 'edge_kv_items'::regclass AND attname = 'rejections') THEN
+      ALTER TABLE edge_kv_items ADD COLUMN IF NOT EXISTS rejections jsonb NOT NULL DEFAULT '{}';
+      -- Compressing a full list would double the work that each rejection does while the row is locked.
+      ALTER TABLE edge_kv_items ALTER COLUMN rejections SET STORAGE EXTERNAL;
+    END IF;
+  END $column$;
+
+  -- Assigns a new version when another program writes a value, so that a version always identifies one value. This
+  -- service sets value and version together. The other program may have a different search_path, or lack the privilege
+  -- to use the sequence.
+  CREATE OR REPLACE FUNCTION edge_kv_items_new_version() RETURNS trigger
+    LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $version$
+  BEGIN
+    NEW.version := nextval(format('%I.edge_kv_items_version', TG_TABLE_SCHEMA)::regclass);
+    RETURN NEW;
+  END
+  $version$;
+
+  CREATE OR REPLACE TRIGGER edge_kv_items_changed BEFORE UPDATE OF value ON edge_kv_items
+    FOR EACH ROW WHEN (NEW.version = OLD.version) EXECUTE FUNCTION edge_kv_items_new_version();
+
+  CREATE OR REPLACE TRIGGER edge_kv_items_inserted BEFORE INSERT ON edge_kv_items
+    FOR EACH ROW WHEN (NEW.value IS NOT NULL) EXECUTE FUNCTION edge_kv_items_new_version();
+
+  CREATE INDEX IF NOT EXISTS edge_kv_items_tombstones
+    ON edge_kv_items (instance, updated_at) WHERE deleted_at IS NOT NULL;
+
+  -- An item stays in the outbox from the commit of a write until Redis confirms that no older value is cached.
+  CREATE TABLE IF NOT EXISTS edge_kv_items_outbox (
+    instance  text        NOT NULL,
+    tenant    text        NOT NULL,
+    id        text        NOT NULL,
+    version   bigint      NOT NULL,
+    queued_at timestamptz NOT NULL,
+    PRIMARY KEY (instance, tenant, id)
+  );
+
+  CREATE INDEX IF NOT EXISTS edge_kv_items_outbox_age ON edge_kv_items_outbox (instance, queued_at);
+
+  -- Writes an item, or deletes it if the value is null. The write is applied once per operation ID, and only before its
+  -- expiry and if its condition holds. Retries and late copies are safe: a recorded operation returns its first result
+  -- and changes nothing.
+  --
+  -- p_op             the operation ID. The item records it with its result until the latest expiry of its copies. A
+  --                  write with an idempotency key is retained a minute longer, because its caller may retry it,
+  --                  unless 128 later ones need the space. Applied and rejected writes are counted separately
+  -- p_body           hash of the body, or '' for a write without an idempotency key
+  -- p_nonce          identifies the request: a copy of the same request is not a replay
+  -- p_expires_at_ms  the write is rejected from this time on, by this server's clock, checked after the row is locked
+  -- p_only_if        the condition: 'any' | 'exists' | 'absent' | 'version', which uses p_only_version
+  --
+  -- kind           'written' | 'deleted' | 'refused' (the condition does not hold) | 'mismatch' (the operation ID was
+  --                used with another body) | 'expired' (also if the expiry is further ahead than clock skew allows)
+  -- at_version     the version of the write; for 'refused', the item's version; null if there is no item
+  -- replayed       whether this is the stored result of an earlier request
+  -- Raises KV001 instead of recording a 65th unexpired applied write, or a 257th unexpired rejection. In that case,
+  -- nothing was applied or recorded.
+  --
+  -- A connection keeps this function's plans, so one that was made for a small table would still scan it after it has
+  -- grown. Triggers inherit both settings. Before Postgres 18, a scan that they cannot avoid would look expensive enough
+  -- to be compiled on every write.
+  CREATE OR REPLACE FUNCTION edge_kv_items_write_v4(
+    p_instance text, p_tenant text, p_id text, p_value json, p_op text, p_body text, p_nonce text,
+    p_expires_at_ms bigint, p_only_if text, p_only_version text,
+    OUT kind text, OUT at_version bigint, OUT created boolean, OUT replayed boolean, OUT now_ms bigint
+  ) LANGUAGE plpgsql SET enable_seqscan = off SET jit = off AS $write$
+  DECLARE
+    ops_max         CONSTANT int    := 64;
+    rejections_max  CONSTANT int    := 256;
+    known_max       CONSTANT int    := 128;
+    repeats_kept_ms CONSTANT bigint := 60000;
+    -- The longest deadline (10 s), and the time by which two clocks may differ (4 s).
+    ahead_max_ms    CONSTANT bigint := 14000;
+    item            record;
+    known           jsonb;
+    still_known     jsonb;
+    unexpired_count int;
+    is_present      boolean;
+    is_rejected     boolean;
+  BEGIN
+    -- An item that does not exist gets a tombstone, so that there is a row to lock. Another request may
+    -- delete it between the two statements, if it is old.
+    FOR round IN 1..3 LOOP
+      SELECT i.version, i.deleted_at, i.ops, i.rejections INTO item FROM edge_kv_items i
+        WHERE i.instance = p_instance AND i.tenant = p_tenant AND i.id = p_id FOR UPDATE;
+      EXIT WHEN item.version IS NOT NULL;
+      INSERT INTO edge_kv_items (instance, tenant, id, version, deleted_at, updated_at)
+        VALUES (p_instance, p_tenant, p_id, 0, clock_timestamp(), clock_timestamp())
+        ON CONFLICT DO NOTHING;
+    END LOOP;
+    IF item.version IS NULL THEN
+      RAISE EXCEPTION 'the item kept changing' USING ERRCODE = '40001';
+    END IF;
+
+    now_ms := floor(extract(epoch FROM clock_timestamp()) * 1000);
+    created := false;
+    replayed := false;
+    is_present := item.deleted_at IS NULL;
+    IF p_expires_at_ms <= now_ms OR p_expires_at_ms > now_ms + ahead_max_ms THEN
+      kind := 'expired';
+      RETURN;
+    END IF;
+
+    SELECT r INTO known FROM unnest(ARRAY[item.ops -> p_op, item.rejections -> p_op]) r
+      WHERE (r ->> 'u')::bigint + CASE r ->> 'b' WHEN '' THEN 0 ELSE repeats_kept_ms END > now_ms;
+    IF FOUND THEN
+      -- This copy, too, must be remembered for as long as it could arrive again.
+      IF p_expires_at_ms > (known ->> 'u')::bigint THEN
+        UPDATE edge_kv_items i
+          SET ops = CASE WHEN i.ops -> p_op = known
+                THEN jsonb_set(i.ops, ARRAY[p_op, 'u'], to_jsonb(p_expires_at_ms)) ELSE i.ops END,
+              rejections = CASE WHEN i.rejections -> p_op = known
+                THEN jsonb_set(i.rejections, ARRAY[p_op, 'u'], to_jsonb(p_expires_at_ms)) ELSE i.rejections END,
+              updated_at = clock_timestamp()
+          WHERE i.instance = p_instance AND i.tenant = p_tenant AND i.id = p_id;
+      END IF;
+      IF known ->> 'b' <> p_body THEN
+        kind := 'mismatch';
+        RETURN;
+      END IF;
+      kind := known ->> 'k';
+      at_version := (known ->> 'v')::bigint;
+      created := (known ->> 'c')::boolean;
+      replayed := known ->> 'n' IS DISTINCT FROM p_nonce;
+      RETURN;
+    END IF;
+
+    is_rejected := (p_only_if = 'exists' AND NOT is_present)
+      OR (p_only_if = 'absent' AND is_present)
+      OR (p_only_if = 'version' AND NOT (is_present AND item.version::text = p_only_version));
+
+    -- Trims the list that this write joins. Unexpired records always stay, and the oldest of the others go first.
+    -- Rejections that 0.6.0 left in `ops` do not count against applied writes.
+    still_known := CASE WHEN is_rejected THEN item.rejections ELSE item.ops END;
+    SELECT still_known - coalesce(array_agg(o.key) FILTER (
+          WHERE o.until_ms + CASE WHEN o.has_key AND o.place < known_max THEN repeats_kept_ms ELSE 0 END <= now_ms
+        ), '{}'),
+        count(*) FILTER (WHERE o.until_ms > now_ms AND o.was_rejected = is_rejected)
+      INTO still_known, unexpired_count
+      FROM (
+        SELECT r.*, row_number() OVER (
+            PARTITION BY r.was_rejected, r.has_key OR r.until_ms > now_ms ORDER BY r.until_ms DESC) AS place
+          FROM (
+            SELECT e.key, (e.value ->> 'u')::bigint AS until_ms, e.value ->> 'b' <> '' AS has_key,
+                e.value ->> 'k' = 'refused' AS was_rejected
+              FROM jsonb_each(still_known) e
+          ) r
+      ) o;
+    IF unexpired_count >= (CASE WHEN is_rejected THEN rejections_max ELSE ops_max END) THEN
+      RAISE EXCEPTION 'too many writes of one item' USING ERRCODE = 'KV001';
+    END IF;
+
+    IF is_rejected THEN
+      kind := 'refused';
+      at_version := CASE WHEN is_present THEN item.version END;
+    ELSIF p_value IS NULL THEN
+      kind := 'deleted';
+      at_version := CASE WHEN is_present THEN nextval('edge_kv_items_version') END;
+    ELSE
+      kind := 'written';
+      at_version := nextval('edge_kv_items_version');
+      created := NOT is_present;
+    END IF;
+
+    still_known := still_known || jsonb_build_object(p_op, jsonb_build_object(
+      'u', p_expires_at_ms, 'b', p_body, 'n', p_nonce, 'k', kind, 'v', at_version, 'c', created));
+    IF is_rejected THEN
+      UPDATE edge_kv_items i SET rejections = still_known, updated_at = clock_timestamp()
+        WHERE i.instance = p_instance AND i.tenant = p_tenant AND i.id = p_id;
+      RETURN;
+    ELSIF at_version IS NULL THEN
+      UPDATE edge_kv_items i SET ops = still_known, updated_at = clock_timestamp()
+        WHERE i.instance = p_instance AND i.tenant = p_tenant AND i.id = p_id;
+      RETURN;
+    END IF;
+
+    UPDATE edge_kv_items i
+      SET value = p_value, version = at_version, ops = still_known, updated_at = clock_timestamp(),
+          deleted_at = CASE WHEN p_value IS NULL THEN clock_timestamp() END,
+          -- Frees the space of a race that is long over.
+          rejections = CASE WHEN EXISTS (
+            SELECT FROM jsonb_each(i.rejections) e WHERE (e.value ->> 'u')::bigint + repeats_kept_ms > now_ms
+          ) THEN i.rejections ELSE '{}' END
+      WHERE i.instance = p_instance AND i.tenant = p_tenant AND i.id = p_id;
+    INSERT INTO edge_kv_items_outbox AS o (instance, tenant, id, version, queued_at)
+      VALUES (p_instance, p_tenant, p_id, at_version, clock_timestamp())
+      ON CONFLICT (instance, tenant, id) DO UPDATE SET version = EXCLUDED.version;
+  END
+  $write$;
+
+  -- The name that older Workers call. Its contract is unchanged, and forwarding lets them replay the rejections of
+  -- newer Workers. An older Worker that applies its own schema restores its own function, which ignores `rejections`.
+  CREATE OR REPLACE FUNCTION edge_kv_items_write_v3(
+    p_instance text, p_tenant text, p_id text, p_value json, p_op text, p_body text, p_nonce text,
+    p_expires_at_ms bigint, p_only_if text, p_only_version text,
+    OUT kind text, OUT at_version bigint, OUT created boolean, OUT replayed boolean, OUT now_ms bigint
+  ) LANGUAGE sql AS 'SELECT * FROM edge_kv_items_write_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)';
+  $tables$, 'edge_kv_', name_prefix);
+
+  -- Neon's Data API can grant its two roles every new table. The policy compares names, because those roles may not
+  -- exist yet. Existing tables are left alone: it would widen their own policies, and break another role's pg_dump.
+  FOR new_table IN
+    VALUES (to_regclass(name_prefix || 'items')), (to_regclass(name_prefix || 'items_outbox'))
+    EXCEPT SELECT unnest(existing_tables)
+  LOOP
+    EXECUTE format(
+      $$CREATE POLICY edge_kv_no_data_api ON %s USING (current_user NOT IN ('authenticated', 'anonymous'))$$, new_table);
+    EXECUTE format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', new_table);
+  END LOOP;
+
+  -- Stops older Workers from creating unprefixed tables, whose items would later be unreachable. Their schema would have
+  -- to replace one of these functions, which Postgres rejects because the return type differs.
+  IF is_visible IS NULL AND to_regproc('items_new_version') IS NULL THEN
+    CREATE FUNCTION items_new_version() RETURNS void LANGUAGE sql AS '';
+  END IF;
+  IF is_visible IS NULL AND to_regproc('items_write_v2') IS NULL THEN
+    CREATE FUNCTION items_write_v2(text, text, text, json, text, text, text, bigint, text, text) RETURNS void
+      LANGUAGE sql AS '';
+  END IF;
+  PERFORM set_config('search_path', original_path, true);
+END
+$schema$;
