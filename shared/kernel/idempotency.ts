@@ -14,6 +14,11 @@ export const CALLER_RESULT_TTL_MS = 86_400_000;
 export const MINUTE_KEY_PREFIX = "kv-minute-";
 export const MINUTE_MS = 60_000;
 
+/** Whether the caller has chosen this idempotency key. A JavaScript caller can pass a number. */
+export function isOwnKey(idempotencyKey: unknown): boolean {
+  return idempotencyKey !== undefined && !`${idempotencyKey}`.startsWith(MINUTE_KEY_PREFIX);
+}
+
 /**
  * How long a result is retained if there is no idempotency key. This only has to cover late copies of the write, and
  * stores whose clock is slightly behind.

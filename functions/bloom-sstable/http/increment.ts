@@ -8,7 +8,7 @@ import {
   decodeIncrementFailure,
 } from "../../../durable-objects/bloom-sstable/write-results.ts";
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
-import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
+import { isOwnKey } from "../../../shared/kernel/idempotency.ts";
 import type { RecordWrite } from "../../../shared/protocols/records/write-types.ts";
 import { type RetriedCall, writeUnlessForgotten } from "../../http/key-value/late-retry.ts";
 import { proofOfNoWrite, rejectKey } from "../../http/key-value/problems.ts";
@@ -36,7 +36,7 @@ export async function incrementKey(
   const id = idempotencyKey === undefined ? op.id : shortHash(`${op.id} ${key}`);
   const fence = parseFence(call);
   const condition = { kind: "none", ...(fence !== null && { fence }) } as const;
-  const isLasting = idempotencyKey !== undefined && !idempotencyKey.startsWith(MINUTE_KEY_PREFIX);
+  const isLasting = isOwnKey(idempotencyKey);
   const send = (sent: Pick<RecordWrite, "op" | "condition">) =>
     writeUntilKnown(call, (stub, expiresAtMs) =>
       stub.applyIncrement({ key, by, min, max, ttlMs, ...sent, isLasting, expiresAtMs }),

@@ -2,7 +2,7 @@
 import { describe, it, vi } from "vitest";
 import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import type { BatchIncrement, IncrementOptions, KvError, Store } from "../index.ts";
-import { intercepted, newName, TRANSPORTS } from "./transports.ts";
+import { clientOf, intercepted, newName, TRANSPORTS } from "./transports.ts";
 
 const HOUR_MS = 3_600_000;
 const TAKE = { by: -1, min: 0 };
@@ -164,4 +164,15 @@ describe.for(Object.entries(TRANSPORTS))("a counter %s", ([, transport]) => {
     await expect(store.batch([{ delete: { key: KEY } }], options)).rejects.toThrow(detail);
     expect(await store.get(KEY)).toBe(1);
   });
+});
+
+it("an increment with its own key fails at a service that would forget it", async ({ expect }) => {
+  // Like any parameter that a service does not know.
+  const older = clientOf(
+    undefined,
+    (deliver) => (url, init) => deliver(url.replace("ownKey", "unknown"), init),
+  );
+  const store = older.store(newName());
+  expect(await orCode(store.increment(KEY, { idempotencyKey: "payment-1" }))).toBe("bad_query");
+  expect(await store.increment(KEY)).toBe(1);
 });
