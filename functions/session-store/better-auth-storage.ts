@@ -6,7 +6,6 @@ import type { Store } from "../../shared/client/patterns/bloom-sstable/methods.t
 import type { Values } from "../../shared/client/patterns/key-value/methods.ts";
 import { asRecord } from "../../shared/kernel/as-record.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
-import type { Clock } from "../../shared/kernel/time.ts";
 import { PLATFORM } from "../runtime/main-redis.ts";
 
 /** The interface of better-auth's `secondaryStorage` option. Times are in seconds. */
@@ -50,7 +49,10 @@ interface Counter {
  * @param values `kv.store(name)`, which needs no Redis and counts atomically; or `kv.quorum`, `kv.ring` or `kv.shards`,
  * which count by compare-and-swap, so that better-auth's rate limiter needs retries during a burst from one address
  */
-export function secondaryStorage(values: Storage, clock: Clock = PLATFORM.clock): SecondaryStorage {
+export function secondaryStorage(
+  values: Storage,
+  clock: () => number = PLATFORM.clock,
+): SecondaryStorage {
   const storageKey = (key: string) => `better-auth:${shortHash(key)}`;
   const expiry = (ttl = 0): { ttlMs?: number } =>
     ttl > 0 && ttl <= TTL_S_MAX ? { ttlMs: Math.ceil(ttl * 1_000) } : {};

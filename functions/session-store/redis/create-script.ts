@@ -53,7 +53,7 @@ export type CreationReply =
 
 type CreationRejection = (typeof REJECTIONS)[number];
 
-/** `too_many_sessions` occurs only as the replayed result of an earlier request to a Worker of another version. */
+/** `too_many_sessions` occurs only in a stored result, when it is replayed. */
 const REJECTIONS = ["too_many_sessions", "other_user", "too_large", "too_many_fields"] as const;
 
 /** Sends one attempt to create a session. */

@@ -135,7 +135,7 @@ const DOORS: Door[] = [
     ...route(name),
     forStranger: 401,
   })),
-  { ...route("adopt"), forStranger: 1 },
+  { ...route("adopt"), forStranger: 401 },
   {
     name: "sign-in",
     use: (customer) => route("sign-in").use({ ...customer, user: app.visitor() }),

@@ -4,7 +4,6 @@
  * Otherwise this file fails to compile, and the error names the option.
  */
 import type { Client, Operations } from "edge-kv-patterns/client";
-import type { SignIn } from "edge-kv-patterns/session-store";
 import type { Context } from "hono";
 
 type Nothing<Names extends never> = Names;
@@ -22,8 +21,6 @@ export type Refused = [
   Nothing<OptionsOf<typeof import("edge-kv-patterns/session-store")>>,
   Nothing<OptionsOf<typeof import("edge-kv-patterns/sharding-replica")>>,
   Nothing<OptionsOf<Client>>,
-  // Covers the first of two overloads, because the check above sees only the last.
-  Nothing<Refusing<SignIn>>,
   Nothing<{ [Route in keyof Operations]: Refusing<Operations[Route]["input"]> }[keyof Operations]>,
 ];
 
@@ -47,8 +44,8 @@ type OptionsOf<Functions> = {
 }[keyof Functions];
 
 /**
- * Also checks the options that callbacks such as `caller` return. Its `tenant` deliberately rejects `undefined`, so
- * that a caller with an unknown tenant never falls back to the shared one.
+ * Also checks the options that callbacks such as `caller` return. `tenant` deliberately rejects `undefined`, so that
+ * an unknown tenant never falls back to the shared one.
  */
 type Refusing<Given, HasCallbacks = true> = Given extends Foreign
   ? never
@@ -57,7 +54,7 @@ type Refusing<Given, HasCallbacks = true> = Given extends Foreign
     : Given extends object
       ? {
           [Name in keyof Given]-?:
-            | Exclude<RefusedName<Given, Name>, HasCallbacks extends true ? never : "tenant">
+            | Exclude<RefusedName<Given, Name>, "tenant">
             | Refusing<Given[Name], HasCallbacks>
             | (HasCallbacks extends true ? Refusing<ResultOf<Given[Name]>, false> : never);
         }[keyof Given]

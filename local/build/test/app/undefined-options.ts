@@ -90,7 +90,7 @@ const ofSignIn: LeftOut<SignIn> = {
   absoluteMs: none,
 };
 
-const caller = () => ({ tenant: "shop", scopes: ["read"] as const });
+const caller = () => ({ tenant: "shop", scopes: ["read", "write"] as const });
 const inside = new Hono()
   .route("/distributed-lock", distributedLock({ caller }))
   .route("/line-streams", lineStreams({ caller }));

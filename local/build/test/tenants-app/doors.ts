@@ -30,6 +30,7 @@ import { tooling } from "edge-kv-patterns/tooling";
 import storeDriver from "edge-kv-patterns/unstorage";
 import { Ratelimit, upstashRateLimit } from "edge-kv-patterns/upstash-ratelimit";
 import { type Context, Hono } from "hono";
+import { HTTPException } from "hono/http-exception";
 
 export {
   LockServer,
@@ -172,7 +173,9 @@ app.post(
 );
 app.use("/session-store/*", session({ tenant }));
 app.route("/session-store", sessionStore({ caller: () => null }));
-app.onError((error, c) => c.json(String(error.stack), 500));
+app.onError((error, c) =>
+  error instanceof HTTPException ? error.getResponse() : c.json(String(error.stack), 500),
+);
 
 export const StreamMonitor = consumers({
   jobs: { count: ({ tenant }, env) => kvOf(env, tenant).store("jobs").increment("uses") },
