@@ -88,8 +88,9 @@ describe("two recipes that each have a topic", () => {
       export const sendReminder = async (reminder: { userId: string }, _: object) => console.log("Reminding " + reminder.userId);`,
     );
     const check = 'app.use("/orders/guarded", async (c) => c.text("Sign in first", 401));';
-    write("src/job-status.ts", `${withHandlers("job-status")}\n${check}\n`);
-    write("src/reminders.ts", withHandlers("reschedule-jobs").replace(/^const app/m, "export $&"));
+    write("src/job-status.ts", withHandlers("job-status"));
+    const reminders = withHandlers("reschedule-jobs").replace(/^const app/m, "export $&");
+    write("src/reminders.ts", `${reminders}\n${check}\n`);
     const [, settings = ""] =
       /^```jsonc\n(.*?)^```$/ms.exec(readPage("recipes/reschedule-jobs.md")) ?? [];
     const triggers = [{ path: ["triggers"], value: parse(settings).triggers }];
