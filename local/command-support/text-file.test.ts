@@ -30,7 +30,8 @@ describe("a text file", () => {
       Buffer.from("\uFEFF\uD800a", "utf16le"),
       Buffer.from("fffe00007b000000", "hex"),
     ];
-    for (const bytes of others) expect(() => read(bytes)).toThrow("f is not UTF-8 text. Save it");
+    for (const bytes of others)
+      expect(() => read(bytes)).toThrow("f is not UTF-8 text, or has NUL bytes. Save it");
     expect(() => readTextFile("/no/such")).toThrow(
       "The file /no/such does not exist. Check the path.",
     );

@@ -14,7 +14,9 @@ export function readTextFile(path: string): string {
 export function createDecoder(path: string): (chunk?: Uint8Array) => string {
   let decoder: InstanceType<typeof TextDecoder> | undefined;
   const notText = () =>
-    new Error(`${path} is not UTF-8 text. Save it as UTF-8, which in Excel is "CSV UTF-8".`);
+    new Error(
+      `${path} is not UTF-8 text, or has NUL bytes. Save it as UTF-8, which in Excel is "CSV UTF-8".`,
+    );
   return (chunk) => {
     decoder ??= new TextDecoder(getEncoding(chunk), { fatal: true });
     let text: string;
