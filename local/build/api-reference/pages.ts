@@ -208,7 +208,6 @@ function visibleMembers(entry: DeclarationReflection): DeclarationReflection[] {
 
 /** A page starts with what users call, continues with options and results, and ends with low-level types. */
 function rank(entry: DeclarationReflection): number {
-  if (entry.isDeprecated()) return 5;
   if (isValue(entry)) return 0;
   if (LOW_LEVEL_TYPES.has(entry.name)) return 4;
   if (entry.children?.some((member) => member.kindOf(Kind.Method))) return 1;

@@ -60,7 +60,7 @@ export class CompactTheme extends MarkdownTheme {
           /^#{3,} (?:Examples?|Call Signature|Get Signature|Type Declaration|Type Literal)\n\n/gm,
           "",
         )
-        .replace(/^#{3,} (Throws|Deprecated)\n\n/gm, "**$1:** ")
+        .replace(/^#{3,} Throws\n\n/gm, "**Throws:** ")
         .replace(/`((?:docs|functions)\/[\w/-]+\.md)(#[\w-]+)?`/g, "[$1](../../$1$2)"),
     );
   };

@@ -31,8 +31,10 @@ export function createCsvReader(
 ): (file: string) => AsyncGenerator<string> {
   let inspection: Promise<Inspection> | undefined;
   return (file) => {
+    // Later reads would only repeat the notices, and finding a row of totals is expensive.
+    const firstLog = inspection === undefined ? log : undefined;
     inspection ??= inspectFile(file, options);
-    return convertRows(file, inspection, { ...options, log });
+    return convertRows(file, inspection, { ...options, log: firstLog });
   };
 }
 
@@ -50,7 +52,7 @@ async function* convertRows(
   if (ignoredColumns.length > 0) log?.(`Ignoring these columns: ${ignoredColumns.join(", ")}.`);
   let yieldedLines = 0;
   let sum = 0;
-  const totals = createTotalRowDetector();
+  const totals = log && createTotalRowDetector();
   let warning: string | null = null;
   for await (const { line, cells } of readRows(file, table)) {
     const location = `${file}, line ${line}`;
@@ -70,7 +72,7 @@ async function* convertRows(
       throw rowError(`${member} is the sum of the rows above, not a member. Remove the row`);
     }
     sum += score;
-    warning = totals.add(score) ? `${location}: ${sumWarning({ member, score }, board)}` : null;
+    warning = totals?.add(score) ? `${location}: ${sumWarning({ member, score }, board)}` : null;
     for (yieldedLines += 1; yieldedLines < line; yieldedLines += 1) yield "";
     yield JSON.stringify({ board, member, score });
   }

@@ -117,12 +117,12 @@ export interface Row {
 
 /** Yields each row below the header that is not empty. */
 export async function* readRows(file: string, table: Table): AsyncGenerator<Row> {
-  let line = Math.max(1, table.line);
+  let line = table.line + 1;
   // This runs as each row is parsed, so after an error, `line` is that of the invalid row.
   const toRow = (cells: string[], { lines }: { readonly lines: number }) => {
     const row = { line, cells };
-    line = Math.max(1, table.line) + lines;
-    return row.line > table.line && cells.some((cell) => cell !== "") ? row : null;
+    line = table.line + lines + 1;
+    return cells.some((cell) => cell !== "") ? row : null;
   };
   // The library's types allow `on_record` to return another type only if the columns are named.
   const options = {
@@ -132,7 +132,7 @@ export async function* readRows(file: string, table: Table): AsyncGenerator<Row>
   } as unknown as Options;
   try {
     // An error of either stream ends the iteration, so the callback has nothing to do.
-    yield* pipeline(readWithoutTitle(file, table), new Parser(options), () => {});
+    yield* pipeline(readBelowHeader(file, table), new Parser(options), () => {});
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
     throw new Error(
@@ -141,11 +141,11 @@ export async function* readRows(file: string, table: Table): AsyncGenerator<Row>
   }
 }
 
-/** Yields the file's text from the header on, because a title need not be valid CSV. */
-async function* readWithoutTitle(file: string, table: Table): AsyncGenerator<string> {
-  let titleLines = Math.max(0, table.line - 1);
+/** Yields the text below the header. A title above it need not be valid CSV. */
+async function* readBelowHeader(file: string, table: Table): AsyncGenerator<string> {
+  let linesToSkip = table.line;
   for await (const lines of readLineBatches(file)) {
-    if (lines.length > titleLines) yield `${lines.slice(titleLines).join("\n")}\n`;
-    titleLines = Math.max(0, titleLines - lines.length);
+    if (lines.length > linesToSkip) yield `${lines.slice(linesToSkip).join("\n")}\n`;
+    linesToSkip = Math.max(0, linesToSkip - lines.length);
   }
 }
