@@ -3,6 +3,7 @@
  * Generates the client's types from the service's OpenAPI document. Each operation takes one line, which keeps diffs
  * small and editors fast.
  */
+import { isGuard } from "../../shared/client/methods/unknown-options.ts";
 
 /** The part of the document that the types need. */
 export interface ApiDocument {
@@ -163,7 +164,7 @@ function dataType({ responses }: Operation): string {
 }
 
 interface Direction {
-  /** Input types accept readonly arrays, and `undefined` for optional fields. */
+  /** Input types accept readonly arrays, and `undefined` for optional fields other than guards. */
   readonly isInput: boolean;
 }
 
@@ -214,10 +215,14 @@ function recordType(schema: Schema, direction: Direction): string {
   return `Record<string, ${inner(typeof additionalProperties === "object" ? additionalProperties : {})}>`;
 }
 
+/** A policy's `period` is no guard, and a `reservation` comes from a result whose type is optional. */
+const mayBeUndefined = (name: string) =>
+  !isGuard(name) || name === "period" || name === "reservation";
+
 function objectType(fields: readonly Field[], { isInput }: Direction): string {
   const texts = fields.map(({ name, type, isRequired, description }) => {
     const propertyName = /^[A-Za-z]\w*$/.test(name) ? name : quoted(name);
-    const optional = isInput ? `?: ${type} | undefined` : `?: ${type}`;
+    const optional = isInput && mayBeUndefined(name) ? `?: ${type} | undefined` : `?: ${type}`;
     return `${comment(description)}${propertyName}${isRequired ? `: ${type}` : optional}`;
   });
   return texts.length === 0 ? "{}" : `{ ${texts.join("; ")} }`;

@@ -7,7 +7,7 @@ import { PLAIN_NAME, PLAIN_NAME_RULE } from "../kernel/name-rule.ts";
 import { call } from "./call/call.ts";
 import type { TypedCall } from "./call/call-types.ts";
 import { DEADLINE_MS } from "./limits.ts";
-import { requester } from "./methods/invoke.ts";
+import { checkedRequester } from "./methods/checked-request.ts";
 import { checkOptions } from "./methods/unknown-options.ts";
 import { createKv, type Kv } from "./patterns/create-kv.ts";
 import type { Fetch } from "./platform/abortable.ts";
@@ -65,7 +65,7 @@ export function buildClient(
     random,
     heartbeatThread,
   };
-  const request = requester((route, input) => call(service, route, input));
+  const request = checkedRequester((route, input) => call(service, route, input));
   return { ...createKv(service), request };
 }
 

@@ -217,9 +217,9 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, connect]) => {
     },
   );
 
-  it("kv.request rejects an input that it cannot read, and does not throw", async () => {
+  it("kv.request returns an error for an input that it cannot read", async () => {
     const pending = connect().request("GET /line-streams/topics", null as never);
-    await expect(pending).rejects.toThrow(TypeError);
+    expect((await pending).error?.code).toBe("bad_query");
   });
 });
 

@@ -3,9 +3,15 @@
  * Gives every method of `slips-table.ts` each slip that its arguments allow. The call must throw, and no write may
  * leave the client.
  */
+import { env } from "cloudflare:workers";
 import { describe, expect, it } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
-import { type Kv, KvError } from "../index.ts";
+import storeDriver from "../../adapters/unstorage/index.ts";
+import { registerConsumers } from "../../line-streams/consumers/registry.ts";
+import { rateLimit } from "../../rate-limiting/index.ts";
+import { fieldJson } from "../../session-store/fields.ts";
+import { session, withSession } from "../../session-store/index.ts";
+import { type Kv, KvError, patterns } from "../index.ts";
 import { HANDLES, NESTED_LOCK, type Part } from "./slips-table.ts";
 import { newName, POLICY, TRANSPORTS } from "./transports.ts";
 
@@ -44,6 +50,13 @@ function valid(part: Part): unknown {
   return Object.fromEntries(chosen.map(([name, field]) => [name, valid(field)]));
 }
 
+/** What a field is tried with. */
+function baseOf(part: Extract<Part, { fields: object }>): object {
+  // An operation has either `put` or `delete`, and a cursor of `clear` needs its prefix.
+  if ("put" in part.fields) return {};
+  return "maxPages" in part.fields ? { prefix: "" } : Object(valid(part));
+}
+
 /** Whether `undefined` is a value here: a loader may find nothing, and a score may have no metadata. */
 const allowsUndefined = (name: string) => name === "cached" || name === "metadata";
 
@@ -65,7 +78,7 @@ function slips(part: Part, name: string): unknown[] {
       return [undefined, new Set(), ...slips(part.item, name).map((item) => [item])];
     case "options":
     case "record": {
-      const base = Object(valid(part));
+      const base = baseOf(part);
       const fields = Object.entries(part.fields).flatMap(([field, inner]) =>
         slips(inner, field).map((slip) => ({ ...base, [field]: slip })),
       );
@@ -83,8 +96,7 @@ function variants(part: Part): unknown[] {
   if (part.kind === "setting") return [part.valid, undefined];
   if (part.kind === "list") return variants(part.item).map((item) => [item]);
   if ("valid" in part) return [part.valid];
-  // A cursor of `clear` needs its prefix.
-  const base = "maxPages" in part.fields ? { prefix: "" } : Object(valid(part));
+  const base = baseOf(part);
   return Object.entries(part.fields).flatMap(([field, inner]) =>
     variants(inner).map((one) => ({ ...base, [field]: one })),
   );
@@ -115,7 +127,7 @@ function offlineClient() {
       sent.push(`${method} ${url}`);
       if (method !== "GET") return problem(403, "missing_scope");
       if (url.includes("/loaded/")) return Response.json({ grant: "a" });
-      const isKey = /\/(keys|items)\/\w+(\?|$)/.test(url);
+      const isKey = /\/(keys|items)\/\w+(\?|$)/.test(url) && !url.includes("/policies/");
       return isKey ? problem(404, "not_found") : problem(403, "missing_scope");
     },
   });
@@ -201,6 +213,27 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     await expect(listing[Symbol.asyncIterator]().next()).rejects.toThrow("got prefix: undefined");
   });
 
+  it("`request` returns an error for a guard that is undefined, or a body that JSON would change", async () => {
+    const path = { store: newName(), key: "a", id: newName(), topic: "a", group: "a" };
+    const STORE = "/bloom-sstable/stores/{store}";
+    const put = { key: "a", value: 1, ifVersion: undefined };
+    const request = kv.request as (route: string, input: object) => Promise<{ error?: unknown }>;
+    for (const [route, input, detail] of [
+      [`GET ${STORE}/keys`, { query: { prefix: undefined } }, "got prefix: undefined"],
+      [`GET ${STORE}/keys/{key}`, { path: { ...path, key: {} } }, "not an object"],
+      [`PUT ${STORE}/keys/{key}`, { body: "1", headers: { "If-Match": undefined } }, "If-Match"],
+      [`POST ${STORE}/batch`, { body: { operations: [{ put }] } }, "got ifVersion: undefined"],
+      [`POST ${STORE}/keys/{key}/increment`, { idempotencyKey: undefined }, "got idempotencyKey"],
+      [`POST ${STORE}/keys/{key}/increment`, { by: 5 }, "no option by"],
+      ["PUT /cache-aside/items/{id}", { body: { tags: new Set() } }, "this Set at tags"],
+    ] as const) {
+      const { error } = await request(route, { path, ...input });
+      expect(error).toMatchObject({ status: 400, detail: expect.stringContaining(detail) });
+    }
+    const item = { path, body: { key: undefined } };
+    expect((await request("PUT /cache-aside/items/{id}", item)).error).toBeUndefined();
+  });
+
   it("a number is the same key as its text", async () => {
     const store = kv.store(newName());
     await store.set(7 as never, "seven");
@@ -235,4 +268,29 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     const errors = await Promise.all(calls.map((call) => errorOf(() => call)));
     expect(errors.map(isSlip)).toEqual(calls.map(() => true));
   });
+});
+
+it.for(
+  Object.entries<(options: object) => unknown>({
+    patterns: (options) => patterns(env, options),
+    createClient: (options) => createClient({ url: "http://kv.test", ...options }),
+    rateLimit: (options) => rateLimit({ policies: [], ...options }),
+    session: (options) => session(options),
+    withSession: (options) =>
+      withSession(new Request("http://kv.test"), env, () => new Response(), options),
+    storeDriver: (options) => storeDriver({ store: patterns(env).store("a"), ...options }),
+    consumers: (options) => registerConsumers({ [newName()]: { a: { handle() {}, ...options } } }),
+  }),
+)("%s throws for an option that it would ignore", async ([, create]) => {
+  for (const name of ["tenantId", "signal"])
+    expect(`${await errorOf(() => create({ [name]: "a" }))}`).toContain(name);
+});
+
+it("an ordered consumer throws for perKey, which would have no effect", () => {
+  const group = { handle() {}, ordered: true, perKey: 2 };
+  expect(() => registerConsumers({ [newName()]: { group } })).toThrow("perKey");
+});
+
+it("a session's field throws for a value that JSON would lose", () => {
+  for (const value of BAD_VALUES) expect(() => fieldJson("a", value)).toThrow("cannot hold");
 });

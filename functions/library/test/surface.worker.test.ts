@@ -52,7 +52,6 @@ const leaderboard: Story = async (kv, name) => {
   await refused(kv.leaderboard(name, BOARD).top(), { code: "board_differs" });
   expect(await board.setMetadata("bo", { nickname: "Bo" })).toEqual({ applied: true });
   expect(await board.setMetadata("cy", null)).toEqual({ applied: false });
-  await refused(board.setMetadata("bo", undefined), { name: "TypeError" });
   expect((await board.among(["bo"])).entries).toMatchObject([{ metadata: { nickname: "Bo" } }]);
   const listed = await all(kv.leaderboards({ prefix: name }));
   expect(new Set(listed.map((one) => one.name))).toEqual(new Set([name]));

@@ -39,7 +39,7 @@ function connectThrough(
     const pending = clientOf().request("POST /bloom-sstable/stores/{store}/batch", {
       path: { store: "notes" },
       body: { operations: [{ delete: { key: "a" } }] },
-      idempotencyKey,
+      ...(idempotencyKey && { idempotencyKey }),
     });
     await vi.advanceTimersByTimeAsync(60_000);
     return (await pending).error?.code ?? "ok";

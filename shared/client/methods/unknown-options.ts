@@ -19,6 +19,8 @@ const GUARDS = new Set(
   ),
 );
 
+export const isGuard = (name: string): boolean => KEYS.has(name) || GUARDS.has(name);
+
 /** Our options for expiry and conditions, with what other stores call them. */
 const EQUIVALENTS = [
   ["ttlMs", /^(ttl|expir|max_?age|time_?to_?live|[ep]x(at)?$)/i],
@@ -38,16 +40,14 @@ export function checkOptions(method: string, options: unknown, known: readonly s
   const values = asRecord(options);
   for (const name in values) {
     const value = values[name];
-    const isGuard = KEYS.has(name) || GUARDS.has(name);
     if (!known.includes(name)) {
-      if (value !== undefined || isGuard || name === "ifUnchanged")
+      if (value !== undefined || isGuard(name) || name === "ifUnchanged")
         throw unknownOption(method, name, known);
-    } else if (isGuard && (value === undefined || value === null || (name === "held" && !value))) {
-      const advice =
-        name === "ifVersion"
-          ? "If the key may be missing, pass its entry as ifUnchanged."
-          : `Check the value first. To do without ${name}, omit the option.`;
-      throw badOption(`${method} got ${name}: ${value}. ${advice}`);
+    } else if (
+      isGuard(name) &&
+      (value === undefined || value === null || (name === "held" && !value))
+    ) {
+      throw undefinedGuard(method, name, value);
     } else if (KEYS.has(name) && !isKey(value)) {
       throw badOption(`${method}: ${name} ${KEY_RULE}, not ${describeKind(value)}.`);
     }
@@ -58,6 +58,14 @@ export function checkOptions(method: string, options: unknown, known: readonly s
 export function checkIsObject(method: string, options: unknown): void {
   if (Object.prototype.toString.call(options) === "[object Object]") return;
   throw badOption(`${method} takes its options as an object, not ${describeKind(options)}.`);
+}
+
+export function undefinedGuard(method: string, name: string, value: unknown): KvError {
+  const advice =
+    name === "ifVersion" && method !== "request"
+      ? "If the key may be missing, pass its entry as ifUnchanged."
+      : `Check the value first. To do without ${name}, omit it.`;
+  return badOption(`${method} got ${name}: ${value}. ${advice}`);
 }
 
 function unknownOption(method: string, name: string, known: readonly string[]): KvError {

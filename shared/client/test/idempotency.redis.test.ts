@@ -54,7 +54,7 @@ const SETTLE = "POST /rate-limiting/policies/{policy}/settle";
 
 /** Makes one write of each kind whose result a user may need for a day. */
 async function writeAll({ request }: Client, idempotencyKey?: string): Promise<void> {
-  const key = { idempotencyKey };
+  const key = idempotencyKey ? { idempotencyKey } : {};
   const [board, topic, later] = [{ board: "a" }, { topic: "t" }, { topic: "later" }];
   const delayed = { payload: 1, delayMs: 1_000 };
   const scores = "POST /leaderboard/boards/{board}/scores";

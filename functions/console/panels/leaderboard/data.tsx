@@ -237,7 +237,7 @@ function SetScore({ kv, path, ranking: { label, query }, member, score, endsAt }
       run={(text) => {
         // Without metadata, the stored metadata is retained, even if it has changed since it was shown.
         const scores = [{ member, score: Number(text("score")) }];
-        const body = { window: query.window, endsAt, scores };
+        const body = { ...(query.window && { window: query.window }), endsAt, scores };
         return kv.request(`POST ${BOARD}/restore`, { path, body });
       }}
       done={`The score of ${member} in “${label}” is saved.`}

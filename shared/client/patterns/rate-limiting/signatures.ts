@@ -11,6 +11,7 @@ import {
   record,
   type Signatures,
 } from "../../methods/signature.ts";
+import { badOption } from "../../methods/unknown-options.ts";
 
 const callerFields = record(["apiKey", "user", "address"]);
 
@@ -21,7 +22,9 @@ const keyOrCaller: Rule = (argument, method) => {
   const idOf = (name: string) =>
     caller[name] === undefined || caller[name] === null ? caller[name] : key(caller[name], method);
   const address = "address" in caller ? (idOf("address") ?? null) : undefined;
-  return { apiKey: idOf("apiKey"), user: idOf("user"), address };
+  const [apiKey, user] = [idOf("apiKey"), idOf("user")];
+  if (address !== undefined || (apiKey ?? user ?? null) !== null) return { apiKey, user, address };
+  throw badOption(`${method}'s key needs an apiKey, a user or an address.`, "bad_body");
 };
 
 function limitSignatures(caller: Rule): Signatures {

@@ -1,0 +1,60 @@
+/**
+ * @module
+ * `kv.request`, with the methods' rules for what the service cannot see: a part of the input that is not sent, a guard
+ * that is undefined, and a body that JSON would change.
+ */
+import { asRecord } from "../../kernel/as-record.ts";
+import { jsonValue } from "../../kernel/json/opaque-values.ts";
+import type { TypedCall } from "../call/call-types.ts";
+import { type Input, takesRawBody } from "../call/request.ts";
+import type { Route } from "../call/routes.ts";
+import { KvError } from "../problem.ts";
+import { type Dispatch, requester } from "./invoke.ts";
+import { anything, CALL_OPTIONS, checkArguments, options } from "./signature.ts";
+import { badOption, isGuard, undefinedGuard } from "./unknown-options.ts";
+
+const SIGNATURE = [
+  anything,
+  options(["path", "query", "headers", "body", "idempotencyKey", ...CALL_OPTIONS]),
+];
+
+/** The fields of a body that hold further options. Any other may hold the caller's own data. */
+const NESTED_FIELDS = ["operations", "put", "delete", "checks", "increments", "send", "messages"];
+
+export function checkedRequester(dispatch: Dispatch): TypedCall {
+  const request = requester(dispatch) as Dispatch;
+  return (async (...given: [Route, Input?]) => {
+    let input: Input;
+    try {
+      input = checkInput(...checkArguments("request", SIGNATURE, given));
+    } catch (error) {
+      if (error instanceof KvError) return { error: error.problem };
+      throw error;
+    }
+    return await request(given[0], input);
+  }) as TypedCall;
+}
+
+function checkInput(route: Route, input: Input = {}): Input {
+  const { query, headers = {}, body } = input;
+  checkGuards(query);
+  if (route.startsWith("POST ")) checkGuards(body);
+  for (const [name, value] of Object.entries(headers)) {
+    const isCondition = !route.startsWith("GET ") && /^(If-|Kv-Fence)/i.test(name);
+    if (isCondition && value === undefined) throw undefinedGuard("request", name, value);
+  }
+  if (body === undefined || takesRawBody(route)) return input;
+  try {
+    return { ...input, body: jsonValue("body", body) };
+  } catch (error) {
+    throw error instanceof TypeError ? badOption(error.message, "bad_body") : error;
+  }
+}
+
+function checkGuards(fields: unknown): void {
+  if (typeof fields !== "object") return;
+  for (const [name, value] of Object.entries(asRecord(fields))) {
+    if (value === undefined && isGuard(name)) throw undefinedGuard("request", name, value);
+    if (Array.isArray(fields) || NESTED_FIELDS.includes(name)) checkGuards(value);
+  }
+}
