@@ -1,6 +1,8 @@
 /** @module Changes that must leave an app's data readable, and report what they did, in a real browser. */
+
 import type { Page } from "playwright-core";
 import { describe, it, onTestFinished } from "vitest";
+import { addressOf } from "../../../local/testing/address-of.ts";
 import { createClient } from "../../../shared/client/index.ts";
 import { METADATA_CONTENT_TYPE } from "../../../shared/client/patterns/key-value/value-codec.ts";
 import { kvNamespace } from "../../adapters/kv-namespace/index.ts";
@@ -14,7 +16,7 @@ const GROUP = "/line-streams/topics/{topic}/groups/{group}";
 
 describe("the console", { tags: "browser" }, () => {
   const { started, open } = useConsole();
-  const client = () => createClient({ ...started.stack, deadlineMs: 30_000 });
+  const client = () => createClient({ ...addressOf(started.stack), deadlineMs: 30_000 });
 
   async function show(place: string): Promise<Page> {
     const page = await open(place);

@@ -2,10 +2,12 @@
  * @module
  * The console in a real browser: sign-in, home page, tour, and behaviour common to all pages.
  */
+
 import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import type { Locator } from "playwright-core";
 import { beforeAll, describe, it } from "vitest";
+import { addressOf } from "../../../local/testing/address-of.ts";
 import { createClient } from "../../../shared/client/index.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { type DeployedConsole, deployConsole } from "./deployed.ts";
@@ -116,7 +118,7 @@ describe("the console", { tags: "browser" }, () => {
       (one) => one.ok() && one.request().method() === "GET" && one.url().includes("/keys/"),
     );
     const key = decodeURIComponent(read.url().replace(`${url}/coordinator-ring/keys/`, ""));
-    await createClient(started.stack).request("DELETE /coordinator-ring/keys/{key}", {
+    await createClient(addressOf(started.stack)).request("DELETE /coordinator-ring/keys/{key}", {
       path: { key },
     });
     await page.getByText(/Confirmed writes are missing: [1-9]/).waitFor();
@@ -312,7 +314,7 @@ describe("the console", { tags: "browser" }, () => {
   });
 
   it("deletes the data of a closed page, but not of an open one", async ({ expect }) => {
-    const kv = createClient(started.stack);
+    const kv = createClient(addressOf(started.stack));
     const statusOf = async (topic: string) =>
       (await kv.request("GET /line-streams/topics/{topic}", { path: { topic } })).response?.status;
     const shop = async () => {

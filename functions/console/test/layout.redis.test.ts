@@ -1,7 +1,9 @@
 /** @module The data views with long names and values, in a real browser. */
+
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { type RunningConsole, startConsole } from "../../../local/cli/console/server.ts";
+import { addressOf } from "../../../local/testing/address-of.ts";
 import { createClient } from "../../../shared/client/index.ts";
 import { useConsole, WAIT_MS } from "./in-browser.ts";
 import { LAPTOP, LONG_VIEWS, layoutFaults, PHONE, showView, storeLongData } from "./long-data.ts";
@@ -12,7 +14,7 @@ describe("long names and values", { tags: "browser" }, () => {
   let page: Page;
 
   beforeAll(async () => {
-    await storeLongData(createClient(started.stack));
+    await storeLongData(createClient(addressOf(started.stack)));
     const { url, key } = started.stack;
     viewer = await startConsole({ url, key });
     page = await newPage();

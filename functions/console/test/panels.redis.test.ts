@@ -3,10 +3,12 @@
  * The panels in a real browser. In each panel's folder, `test/guarantee.ts` tests the demo's guarantee, and
  * `test/data.ts` tests the data view.
  */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { describe, it } from "vitest";
+import { addressOf } from "../../../local/testing/address-of.ts";
 import { type Client, createClient } from "../../../shared/client/index.ts";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
 import { useConsole, violations } from "./in-browser.ts";
@@ -65,10 +67,10 @@ describe("the console", { tags: "browser" }, () => {
           expect(await page.evaluate("document.activeElement.tagName")).toBe("BUTTON");
           expect(await violations(page)).toEqual([]);
           const data = await dataModuleOf(id);
-          await data?.prepare?.(createClient(started.stack));
+          await data?.prepare?.(createClient(addressOf(started.stack)));
           await page.getByRole("link", { name: "Data", exact: true }).click();
           await page.getByRole("heading", { level: 2 }).first().waitFor();
-          await data?.useData(page, createClient(started.stack));
+          await data?.useData(page, createClient(addressOf(started.stack)));
           expect(await violations(page)).toEqual([]);
           await page.getByRole("link", { name: "How it works" }).click();
           await page.getByText(`open "${title}" in the console`).waitFor();

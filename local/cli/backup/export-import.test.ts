@@ -15,6 +15,7 @@ import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { type Client, createClient } from "../../../shared/client/index.ts";
 import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
+import { addressOf } from "../../testing/address-of.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/processes/started-stack.ts";
 import { useTempDir } from "../../testing/temp-dir.ts";
 import { type BackupOptions, getFilePath, writeIndex } from "./backup-folder.ts";
@@ -32,7 +33,7 @@ let client: Client;
 
 beforeAll(async () => {
   running = await startStack({ bases: await freeBases(), dataDir });
-  client = createClient(running.stack);
+  client = createClient(addressOf(running.stack));
 });
 
 afterAll(async () => {
@@ -387,7 +388,7 @@ type Intercept = (url: URL, headers?: RequestInit["headers"]) => unknown;
 async function createBank(tenant: string) {
   const connect = (intercept?: Intercept, as = tenant) =>
     createClient({
-      ...running.stack,
+      ...addressOf(running.stack),
       deadlineMs: 50_000,
       async fetch(address, init) {
         const url = new URL(address);

@@ -22,6 +22,7 @@ import { afterAll, beforeAll, describe, it, onTestFinished, vi } from "vitest";
 import { type Client, createClient } from "../../../shared/client/index.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { devVarsFile } from "../../stack/supervisor/worker/worker-bindings.ts";
+import { addressOf } from "../../testing/address-of.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/processes/started-stack.ts";
 import { startWorkerProcesses } from "../../testing/processes/worker-processes.ts";
 import { useTempDir } from "../../testing/temp-dir.ts";
@@ -59,7 +60,7 @@ interface Refused {
 
 const clientOf = (tenant = "main", refused?: Refused): Client =>
   createClient({
-    ...running.stack,
+    ...addressOf(running.stack),
     async fetch(url, init) {
       if (refused && url.includes(refused.path)) {
         const problem = { code: "not_configured", status: 503, retryable: false, ...refused };

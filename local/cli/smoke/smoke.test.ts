@@ -11,6 +11,7 @@ import { afterAll, assert, beforeAll, describe, it, onTestFinished } from "vites
 import { createClient } from "../../../shared/client/index.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { hostWorker } from "../../stack/supervisor/worker/hosted-worker.ts";
+import { addressOf } from "../../testing/address-of.ts";
 import { copyBundle } from "../../testing/processes/prepared-data.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/processes/started-stack.ts";
 import { commandsSoFar } from "../../testing/stores/store-costs.ts";
@@ -248,7 +249,7 @@ describe("npm run smoke", () => {
       signal,
     };
     expect((await runProbes(options))[0]?.failures).toMatchObject([{ code: "wrong_answer" }]);
-    const { request } = createClient(running.stack);
+    const { request } = createClient(addressOf(running.stack));
     const { data } = await request("GET /bloom-sstable/stores/{store}/keys", {
       path: { store: "stale" },
     });
