@@ -55,7 +55,7 @@ describe("browsers of other origins", () => {
   it("may send the cookie if SESSION_ORIGINS names them", async ({ expect }) => {
     const Cookie = await signedIn();
     const headers = { Authorization: "", Origin: APP, Cookie };
-    const read = await shell(bindings).call(`${HERE}/session`, { headers });
+    const read = await shell(bindings).call(`${HERE}/session/cart`, { headers });
     expect(read.status).toBe(200);
     expect(corsOf(read.headers)).toMatchObject({
       "access-control-allow-origin": APP,
@@ -63,13 +63,13 @@ describe("browsers of other origins", () => {
       "access-control-expose-headers": expect.stringContaining("ETag"),
       vary: "Cookie, Origin",
     });
-    const body = JSON.stringify({ set: { a: 1 } });
-    const patched = await shell(bindings).call(`${HERE}/session`, {
-      method: "PATCH",
+    const body = JSON.stringify({ quantity: 1 });
+    const changed = await shell(bindings).call(`${HERE}/session/cart/pen`, {
+      method: "PUT",
       headers: { ...headers, "Content-Type": "application/json" },
       body,
     });
-    expect(patched.status).toBe(200);
+    expect(changed.status).toBe(200);
   });
 
   it("get the expected response to their preflight request", async ({ expect }) => {
