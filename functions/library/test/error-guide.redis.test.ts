@@ -63,7 +63,8 @@ it.for([
   /** Applies the first batch and loses its response. The call's deadline then passes while the device sleeps. */
   const sleepingLink: Fetch = async (address, init) => {
     const response = await fetch(address, { ...init, signal: null });
-    if (init.method !== "POST" || ++sent > 1) return response;
+    // The service's clock does not jump, so it rejects one request to correct the client's time.
+    if (init.method !== "POST" || response.status === 409 || ++sent > 1) return response;
     expect(response.status).toBe(200);
     const sleptMs = hoursAsleep * 3_600_000;
     vi.spyOn(Date, "now").mockImplementation(() => now() + sleptMs);

@@ -133,7 +133,7 @@ function createRecorder(key: string) {
     };
     const operations = {
       read,
-      set: () => set({ idempotencyKey }),
+      set: () => set(idempotencyKey === undefined ? {} : { idempotencyKey }),
       create: () => set({ ifAbsent: true }, { only: { kind: "absent" } }),
       replace: () => set({ ifVersion: "*" }, { only: { kind: "present" } }),
       async swap() {
