@@ -10,13 +10,10 @@ import { type Input, takesRawBody } from "../call/request.ts";
 import type { Route } from "../call/routes.ts";
 import { KvError } from "../problem.ts";
 import { type Dispatch, requester } from "./invoke.ts";
-import { anything, CALL_OPTIONS, checkArguments, options } from "./signature.ts";
-import { badOption, isGuard, undefinedGuard } from "./unknown-options.ts";
+import { anything, CALL_OPTIONS, checkArguments, definition } from "./signature.ts";
+import { badOption, checkOptions, isGuard, undefinedGuard } from "./unknown-options.ts";
 
-const SIGNATURE = [
-  anything,
-  options(["path", "query", "headers", "body", "idempotencyKey", ...CALL_OPTIONS]),
-];
+const PARTS = ["path", "query", "headers", "body", "idempotencyKey", ...CALL_OPTIONS];
 
 /** The fields of a body that hold further options. Any other may hold the caller's own data. */
 const NESTED_FIELDS = ["operations", "put", "delete", "checks", "increments", "send", "messages"];
@@ -26,7 +23,7 @@ export function checkedRequester(dispatch: Dispatch): TypedCall {
   return (async (...given: [Route, Input?]) => {
     let input: Input;
     try {
-      input = checkInput(...checkArguments("request", SIGNATURE, given));
+      input = checkInput(...checkArguments("request", [anything, definition], given));
     } catch (error) {
       if (error instanceof KvError) return { error: error.problem };
       throw error;
@@ -36,7 +33,10 @@ export function checkedRequester(dispatch: Dispatch): TypedCall {
 }
 
 function checkInput(route: Route, input: Input = {}): Input {
-  const { query, headers = {}, body } = input;
+  // `import` resends a write with the state of its earlier attempts.
+  const { writeInDoubt: _, ...parts } = input;
+  checkOptions("request", parts, PARTS);
+  const { query, headers = {}, body } = parts;
   checkGuards(query);
   if (route.startsWith("POST ")) checkGuards(body);
   for (const [name, value] of Object.entries(headers)) {

@@ -42,7 +42,7 @@ export function checkOptions(method: string, options: unknown, known: readonly s
     const value = values[name];
     if (!known.includes(name)) {
       if (value !== undefined || isGuard(name) || name === "ifUnchanged")
-        throw unknownOption(method, name, known);
+        throw badOption(`${method} has no option ${name}. It takes ${known.join(", ")}.`);
     } else if (
       isGuard(name) &&
       (value === undefined || value === null || (name === "held" && !value))
@@ -68,18 +68,6 @@ export function undefinedGuard(method: string, name: string, value: unknown): Kv
   return badOption(`${method} got ${name}: ${value}. ${advice}`);
 }
 
-function unknownOption(method: string, name: string, known: readonly string[]): KvError {
-  const ours = equivalentOf(name);
-  const unit = ours === "ttlMs" ? ", a duration in milliseconds" : "";
-  const advice =
-    ours && known.includes(ours) ? `Use ${ours}${unit}.` : `It takes ${known.join(", ")}.`;
-  return badOption(`${method} has no option ${name}. ${advice}`);
-}
-
-function equivalentOf(name: string): string | undefined {
-  return EQUIVALENTS.find(([, foreign]) => foreign.test(name))?.[0];
-}
-
 /**
  * The rule for adapters, whose callers are libraries that also pass the options of other back ends. Only a condition
  * or an expiry that would be ignored throws.
@@ -97,7 +85,7 @@ export function rejectIgnoredGuards(
   const values = asRecord(options);
   const lacksExpiry = expiries.length > 0 && expiries.every((name) => !values[name]);
   for (const [name, value] of Object.entries(values)) {
-    const ours = equivalentOf(name);
+    const [ours] = EQUIVALENTS.find(([, foreign]) => foreign.test(name)) ?? [];
     if (ours === "ttlMs") {
       if (value && lacksExpiry)
         throw badOption(`${method} has no option ${name}. Use ${expiries[0]}, in seconds.`);

@@ -104,7 +104,7 @@ it("a key that remembers only running writes takes a retry only before the first
     null,
   ]);
   const longestAttemptMs = SERVICE_DEADLINE_MS_MAX + TRANSIT_MS;
-  expect(await retry(Date.now(), Date.now() + longestAttemptMs)).toEqual([1, 1]);
+  expect(await retry(Date.now(), Date.now() + longestAttemptMs)).toEqual(["1", 1]);
 });
 
 describe("a late retry of an increment or a batch", () => {

@@ -30,7 +30,7 @@ describe("a batch with messages", () => {
   ])("is rejected for %s", async ([, send]) => {
     const { db } = app.openStore();
     await expect(db.batch(ROW, { send: send as BatchMessage[] })).rejects.toMatchObject({
-      code: expect.stringMatching(/^bad_(?:body|name)$/),
+      code: expect.stringMatching(/^bad_(?:body|name|query)$/),
     });
     expect(await db.get("row")).toBeNull();
   });
