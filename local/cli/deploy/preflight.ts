@@ -142,7 +142,7 @@ export function secretCommand(
  * Explains where to correct a known value. Never suggests generating a new one, which would replace all existing keys
  * or secrets.
  */
-export function correctionHint(deployment: Deployment, name: string): string {
+function correctionHint(deployment: Deployment, name: string): string {
   const source = deployment.known[name]?.source ?? "shell";
   if (source === "secrets file") return "correct it in the secrets file";
   if (source === "wrangler.toml") return "correct it in wrangler.toml";
