@@ -1,3 +1,5 @@
+import { FIELDS_MAX, SESSION_BYTES_MAX } from "./lifetime-policy.ts";
+
 /** One change to a session. A write may contain at most one change per name. */
 export type Change =
   | { readonly kind: "set"; readonly name: HashField; readonly value: string }
@@ -33,4 +35,10 @@ export function sizeBytes(fields: Fields): number {
     (sum, [field, json]) => sum + field.length + encoder.encode(json).byteLength,
     0,
   );
+}
+
+/** Returns the limit that a session with these fields would exceed, if any. */
+export function exceededLimit(fields: Fields): "too_large" | "too_many_fields" | undefined {
+  if (sizeBytes(fields) > SESSION_BYTES_MAX) return "too_large";
+  return fields.length > FIELDS_MAX ? "too_many_fields" : undefined;
 }

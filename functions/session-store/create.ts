@@ -17,11 +17,11 @@ import { findSecret } from "../../shared/config/signatures.ts";
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import { type CallerOperation, createOperation } from "../../shared/kernel/idempotency.ts";
-import { type Fields, sizeBytes } from "./changes.ts";
+import { exceededLimit, type Fields } from "./changes.ts";
 import { newToken, type SessionAccess, signCookie, type UnknownSecret } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { roundedFields } from "./fields.ts";
-import { FIELDS_MAX, SESSION_BYTES_MAX, type SessionTimeouts } from "./lifetime-policy.ts";
+import type { SessionTimeouts } from "./lifetime-policy.ts";
 import type { Lifetime } from "./record.ts";
 import { sendCreation } from "./redis/create-script.ts";
 import { hashUserId } from "./redis/keys.ts";
@@ -83,8 +83,8 @@ export async function createSession(
 ): Promise<CreateSessionResult> {
   const { userId, data, adopts = null } = options;
   const tenant = toStoredTenant(options.tenant);
-  if (sizeBytes(data) > SESSION_BYTES_MAX) return { kind: "too_large" };
-  if (data.length > FIELDS_MAX) return { kind: "too_many_fields" };
+  const limit = exceededLimit(data);
+  if (limit !== undefined) return { kind: limit };
   const [newestSecret] = context.secrets;
   const accessibleTenants = visibleTenants(options.tenant, context.legacyOwner);
   const adoptedCookie =

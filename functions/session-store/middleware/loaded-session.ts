@@ -4,7 +4,7 @@ import { tenantNote } from "../../../shared/kernel/tenant-names.ts";
 import { traced } from "../../../shared/kernel/trace-hook.ts";
 import { fromStoredTenant } from "../../runtime/main-redis.ts";
 import { type Cart, SessionCart } from "../cart.ts";
-import type { Change } from "../changes.ts";
+import { type Change, exceededLimit, type Fields } from "../changes.ts";
 import type { SessionAccess } from "../context.ts";
 import {
   type CookieContext,
@@ -32,6 +32,8 @@ export class LoadedSession implements CurrentSession {
   readonly absoluteExpiresAtMs: number;
   /** Whether the route has failed, or some of its changes could not be saved. */
   hasLostChanges = false;
+  /** Whether the route has returned, so that no response is left to report a rejected save. */
+  isSavedInBackground = false;
   /**
    * Builds a new context for each write, because the deadline of the first read may have passed by the time a slow
    * route finishes.
@@ -91,7 +93,9 @@ export class LoadedSession implements CurrentSession {
     field: RegisteredName<"session", Name>,
     value: RegisteredType<"session", Name>,
   ): void {
-    this.#fields.set(field, fieldJson(field, value));
+    const json = fieldJson(field, value);
+    if (this.isSavedInBackground) assertWithinLimits([...new Map(this.#fields).set(field, json)]);
+    this.#fields.set(field, json);
     this.#markChanged(field);
   }
 
@@ -240,4 +244,9 @@ export class LoadedSession implements CurrentSession {
       ? null
       : setCookie(context, this.#rotatedCookie, cookieLifetimeMs(this));
   }
+}
+
+function assertWithinLimits(fields: Fields): void {
+  const limit = exceededLimit(fields);
+  if (limit !== undefined) throw rejectionError(limit);
 }

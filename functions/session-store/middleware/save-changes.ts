@@ -32,6 +32,7 @@ export async function saveChanges(
 /** Call this once the route has returned. From then on, each change is saved at once, and a rotation throws. */
 export function saveLateChanges(exchange: Exchange, session: LoadedSession): void {
   let isScheduled = false;
+  session.isSavedInBackground = true;
   onSessionEvent(session, (event) => {
     if (event === "rotating" || event === "rotation") assertCookieCanBeSent(exchange);
     if (event !== "field" || isScheduled) return;

@@ -2,6 +2,7 @@ import { Hono } from "hono";
 import { beforeEach, describe, inject, it } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { session, signInOrThrow, type Visitor, withSession } from "../../index.ts";
+import { FIELDS_MAX } from "../../lifetime-policy.ts";
 import { ORIGIN, ownApp } from "../own-app.ts";
 
 let log: string[] = [];
@@ -22,13 +23,20 @@ describe.for([
   ["session()", inHono],
 ] as const)("while a response of %s streams", ([, serve]) => {
   /** Makes the change when the body is read. Returns a function that reads the flash message in another request. */
-  async function stream(change: (visitor: Visitor) => unknown) {
+  async function stream(
+    change: (visitor: Visitor, signOutElsewhere: () => Promise<unknown>) => unknown,
+  ) {
     const { env, signedIn } = ownApp(inject("redis"));
     const Cookie = await signedIn({ userId: "ann", data: { flash: "Saved" } });
     const request = new Request(ORIGIN, { headers: { Cookie } });
+    const signOutElsewhere = () =>
+      withSession(new Request(request), env, async ({ session }) => {
+        await session?.endOrThrow();
+        return new Response();
+      });
     const response = await serve(request, env, (visitor) => {
       const pull = async (controller: ReadableStreamDefaultController) => {
-        await change(visitor);
+        await change(visitor, signOutElsewhere);
         controller.close();
       };
       return new Response(new ReadableStream({ pull }, { highWaterMark: 0 }));
@@ -51,12 +59,28 @@ describe.for([
 
   it("save() waits for a change that is being saved already", async ({ expect }) => {
     let failure: unknown;
-    await stream(async ({ session }) => {
-      session?.set("flash", "x".repeat(17_000));
+    await stream(async ({ session }, signOutElsewhere) => {
+      await signOutElsewhere();
+      session?.set("flash", "late");
       await new Promise(setImmediate);
       failure = await session?.save();
     });
-    expect(failure).toBe("too_large");
+    expect(failure).toBe("no_session");
+  });
+
+  it("a change beyond the limits throws, and the others are saved", async ({ expect }) => {
+    const flash = await stream(({ session }) => {
+      session?.set("flash", "kept");
+      expect(() => session?.set("flash", "x".repeat(17_000))).toThrow(
+        expect.objectContaining({ code: "too_large" }),
+      );
+      for (let count = 1; count < FIELDS_MAX; count += 1) session?.set(`f${count}`, 1);
+      expect(() => session?.set("extra", 1)).toThrow(
+        expect.objectContaining({ code: "too_many_fields" }),
+      );
+    });
+    await expect.poll(flash).toBe("kept");
+    expect(log).toEqual([]);
   });
 
   it("a rotation or sign-in throws, and changes nothing", async ({ expect }) => {
