@@ -15,6 +15,25 @@ import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 export const checkedTenants: WeakMap<Context, string | null | undefined> =
   /* @__PURE__ */ isolateWide("checked-tenants@1", () => new WeakMap());
 
+/** Whether any session check in this isolate has the option `tenant`. */
+export const tenancy: { isInUse: boolean } = /* @__PURE__ */ isolateWide("tenancy@1", () => ({
+  isInUse: false,
+}));
+
+/**
+ * Call this before a user's request acts in `main` by default. Behind `withSession`, or in an app behind `mount()`, it
+ * may have passed a tenant's check, of which its context knows nothing.
+ *
+ * @param advice how to name the tenant
+ * @throws TypeError if any session check in this isolate names a tenant
+ */
+export function assertMainIsDefault(advice: string): void {
+  if (!tenancy.isInUse) return;
+  throw new TypeError(
+    `This Worker has session checks with the option \`tenant\`, so "main" is no default. ${advice} A tenant is inherited only from a session() earlier in the same Hono app.`,
+  );
+}
+
 /** Why a request whose lookup has failed gets 400 `bad_name`. */
 export const NO_TENANT_REASON: string = `This request belongs to no known tenant. A tenant's name ${PLAIN_NAME_RULE}`;
 

@@ -1,4 +1,5 @@
 import type { Hono } from "hono";
+import { MAIN_TENANT } from "../../shared/config/scopes-and-tenants.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { getExecutionContext, type Invocation } from "../http/hono/execution-context.ts";
 import { type MiddlewareOutcome, monitoringHook } from "../http/hono/monitoring-hook.ts";
@@ -29,7 +30,7 @@ export function monitoring(options?: MountOptions): Hono {
   monitoringHook.tell = recordOutcome;
   const routes = monitoringRoutes({ isService: false });
   const paths = routes.map(({ path }) => path);
-  return createMountableApp(toHono(routes), options, { paths });
+  return createMountableApp(toHono(routes), options, { paths, defaultTenant: MAIN_TENANT });
 }
 
 /**

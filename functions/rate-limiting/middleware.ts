@@ -14,7 +14,7 @@ import { checkCallbacks } from "../http/hono/callbacks.ts";
 import { runMonitored } from "../http/hono/monitoring-hook.ts";
 import { warnOfFailure } from "../http/log.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
-import { tenantLookup } from "../http/tenant-option.ts";
+import { assertMainIsDefault, tenantLookup } from "../http/tenant-option.ts";
 import { honoEnv } from "../runtime/assert-env.ts";
 import {
   CHECK_TIMEOUT_MS_MAX,
@@ -84,7 +84,8 @@ export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
   /**
    * Returns the tenant in which this request is counted, settled and reset, and whose `kv.limiter` reports its usage.
    * If the result is missing or is not a valid name, the response is 400 `bad_name`. Default: for a `user` or an `apiKey`,
-   * the tenant of the `session({ tenant })` in front of the limiter. Otherwise `main`. A custom `access` has its own
+   * the tenant of the `session({ tenant })` in front of the limiter. Otherwise `main`, but once any session check in the
+   * Worker names a tenant, a limit by `user` must name or inherit one. A custom `access` has its own
    * `space`, so it cannot be combined with this option, and inherits no tenant.
    *
    * Each tenant has a full allowance, so return only tenants that exist, and leave the option off limits by address.
@@ -189,6 +190,11 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     const caller = await identifyCaller(c, options);
     const tenant = ownTenant ?? (access ? undefined : inheritedTenant(c, caller));
     if (tenant === null) return rejectUnknownTenant(c);
+    const isCountedByUser = caller.user !== undefined && caller.apiKey === undefined;
+    if (tenant === undefined && isCountedByUser && !access)
+      assertMainIsDefault(
+        'Pass `tenant` to a rateLimit() by `user`: your lookup, or `() => "main"`.',
+      );
     const key = clientKey(caller);
     const policies = await getPolicies(c);
     const units = parseUnits("cost", await cost(c));

@@ -11,12 +11,14 @@ import {
   type Scope,
 } from "../../../shared/config/scopes-and-tenants.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
+import { assertMainIsDefault } from "../tenant-option.ts";
 import type { Authentication, Principal } from "./auth.ts";
 
 export interface Caller {
   /**
    * For a multi-tenant app: each tenant has its own names and keys, and cannot see another's. 1 to 128 characters of
    * `A-Z a-z 0-9 . _ ~ : @ -`. Default: the tenant of the `session({ tenant })` in front of the routes, or else `main`.
+   * Once any session check in the Worker names a tenant, a caller must name or inherit one.
    * `undefined` is rejected, because it means that the tenant is unknown.
    */
   readonly tenant?: string;
@@ -42,7 +44,7 @@ export interface MountOptions {
  */
 export function toAuthentication(
   caller: Caller | null,
-  hostTenant: string | null = MAIN_TENANT,
+  hostTenant: string | null | undefined,
 ): Authentication {
   if (!caller) return { kind: "unauthenticated" };
   if (typeof caller !== "object") {
@@ -52,7 +54,10 @@ export function toAuthentication(
   checkOptions("The result of `caller`", caller, ["tenant", "scopes"]);
   if ("tenant" in caller) return { kind: "known", principal: toPrincipal(caller) };
   if (hostTenant === null) return { kind: "unauthenticated" };
-  return { kind: "known", principal: toPrincipal({ tenant: hostTenant, scopes: caller.scopes }) };
+  if (hostTenant === undefined)
+    assertMainIsDefault('Return `tenant` from `caller`: your lookup\'s result, or "main".');
+  const tenant = hostTenant ?? MAIN_TENANT;
+  return { kind: "known", principal: toPrincipal({ tenant, scopes: caller.scopes }) };
 }
 
 /** @throws TypeError if the tenant or a scope is invalid */

@@ -4,6 +4,7 @@ import { describe, expect, it } from "vitest";
 import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { leaderboard } from "../../leaderboard/index.ts";
+import { monitoring } from "../../monitoring/index.ts";
 import { CHECK_TIMEOUT_MS_MAX as timeoutMs } from "../../rate-limiting/check.ts";
 import { rateLimit, rateLimiting } from "../../rate-limiting/index.ts";
 import { MONTH_MS } from "../../rate-limiting/test/fixture.ts";
@@ -114,4 +115,35 @@ it("lets a mount's caller act in the tenant of the check, unless it names anothe
   expect(await top("own", "north")).toContain("north-player");
   expect(await top("shared", "north")).toContain("main-player");
   expect(await top("own", "")).toContain('"code":"unauthorized"');
+});
+
+describe("in an inner app, which inherits no tenant", () => {
+  const read = () => ({ scopes: ["read"] }) as const;
+  async function getInner(inner: Hono, path: string, headers = {}) {
+    const { app, get } = appBehindCheck();
+    app.mount("/inner", inner.onError((error, c) => c.text(error.message, 500)).fetch);
+    return await (await get("north", headers, `/inner${path}`)).text();
+  }
+
+  it("a mount's caller must name one, except for monitoring", async () => {
+    const inner = new Hono()
+      .route("/unnamed", leaderboard({ caller: read }))
+      .route("/named", leaderboard({ caller: () => ({ ...read(), tenant: "north" }) }))
+      .route("/", monitoring({ caller: read }));
+    expect(await getInner(inner, "/unnamed/boards")).toContain("Return `tenant` from `caller`");
+    expect(await getInner(inner, "/named/boards")).toContain('"boards":[]');
+    expect(await getInner(inner, "/metrics")).toContain("missing_scope");
+  });
+
+  it("a limit by user must name one, unlike a limit by address", async () => {
+    const limited = (options: object) =>
+      new Hono().get("/limited", LIMITERS.rateLimit({ user: fromHeader, ...options }), (c) =>
+        c.text("served"),
+      );
+    const user = { Caller: "1" };
+    expect(await getInner(limited({}), "/limited", user)).toContain("Pass `tenant` to a rateLimit");
+    expect(await getInner(limited({ tenant: () => "north" }), "/limited", user)).toBe("served");
+    const address = { "CF-Connecting-IP": "192.0.2.1" };
+    expect(await getInner(limited({}), "/limited", address)).toBe("served");
+  });
 });

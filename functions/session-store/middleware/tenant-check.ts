@@ -10,17 +10,12 @@
  *    Otherwise a customer could join `main`, where an app keeps its staff.
  */
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
-import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
+import { tenancy } from "../../http/tenant-option.ts";
 import { formatCookieDeletion } from "../cookie.ts";
 import { isOfTenant, type RequestCookies } from "../http/domain-cookie.ts";
 import type { Exchange } from "./exchange.ts";
 import { rejectBeforeRoute } from "./rejections.ts";
 import { requestCookieContext, sendCookie } from "./request-session.ts";
-
-/** Whether any check in this isolate has the option `tenant`. */
-export const tenancy: { isInUse: boolean } = /* @__PURE__ */ isolateWide("tenancy@1", () => ({
-  isInUse: false,
-}));
 
 /**
  * Returns the tenant of a check or sign-in, or null if its lookup has found none.

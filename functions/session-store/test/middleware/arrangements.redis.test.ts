@@ -2,8 +2,8 @@
 import { type Context, Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { describe, inject, it } from "vitest";
+import { tenancy } from "../../../http/tenant-option.ts";
 import { withSession } from "../../index.ts";
-import { tenancy } from "../../middleware/tenant-check.ts";
 import { type Handler, openShop, optional, route, showError, visit } from "./doors.ts";
 
 const NORTH = { tenant: () => "north" };
