@@ -16,6 +16,7 @@ import { upstashRoute } from "./rate-limiting/upstash/demo-route.ts";
 import type { DepsFor } from "./runtime/deps.ts";
 import { sessionStoreRoutes } from "./session-store/http/routes.ts";
 import { shardingReplicaRoutes } from "./sharding-replica/http/routes.ts";
+import { shardTenants } from "./sharding-replica/tenants.ts";
 
 /** The whole HTTP API. Its dependencies are an argument, so that tests can build it without a Worker. */
 export function createApp(depsFor: DepsFor) {
@@ -25,7 +26,13 @@ export function createApp(depsFor: DepsFor) {
     .route("/", toHono(monitoringRoutes({ isService: true })))
     .route(
       "/",
-      toHono(backupRoutes(() => app.routes, { stores: storeTenants, items: itemTenants })),
+      toHono(
+        backupRoutes(() => app.routes, {
+          stores: storeTenants,
+          items: itemTenants,
+          shards: shardTenants,
+        }),
+      ),
     )
     .route("/bloom-sstable", toHono(bloomSstableRoutes))
     .route("/cache-aside", toHono(cacheAsideRoutes))

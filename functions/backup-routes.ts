@@ -4,10 +4,10 @@
  */
 import type { RouterRoute } from "hono/types";
 import * as z from "zod";
-import { attemptRead } from "../shared/kernel/attempts.ts";
+import { MAIN_DATABASE } from "../shared/config/databases.ts";
 import { parseJson } from "../shared/kernel/json/parse-json.ts";
 import { PLAIN_NAME } from "../shared/kernel/name-rule.ts";
-import { isScanCursor, SCAN_START, scanKeys } from "../shared/redis/scan.ts";
+import { isScanCursor } from "../shared/redis/scan.ts";
 import { storeTenants } from "./bloom-sstable/store-calls.ts";
 import { type Endpoint, endpoint, type IncomingCall } from "./http/endpoint.ts";
 import { getEndpointSpec } from "./http/hono-routes.ts";
@@ -16,17 +16,22 @@ import { invalid } from "./http/problems/common-problems.ts";
 import { ErrorReply } from "./http/problems/problem.ts";
 import { empty, json } from "./http/reply.ts";
 import { NextNames } from "./http/request/names.ts";
-import { TENANT_PAGE_KEYS, type TenantSource } from "./runtime/tenant-source.ts";
+import {
+  configuredShardTenants,
+  isScanPosition,
+  mainRedisTenants,
+  nodeTenants,
+  scanTenants,
+} from "./runtime/redis-tenants.ts";
+import type { TenantSource } from "./runtime/tenant-source.ts";
 
 /** A cursor is the index of a tenant source (one digit), followed by that source's own cursor. */
 const CURSOR = /^(?:0|1\d*|[23][ -~]*)$/;
+const CURSOR_RULE = "must be the `cursor` of the previous page";
 const Cursor = z
   .string()
   .regex(CURSOR)
-  .refine(
-    (text) => !/^1\d+$/.test(text) || isScanCursor(text.slice(1)),
-    "must be the `cursor` of the previous page",
-  );
+  .refine((text) => !/^1\d+$/.test(text) || isScanCursor(text.slice(1)), CURSOR_RULE);
 
 const TENANTS = {
   operation: "service.tenants",
@@ -35,10 +40,13 @@ const TENANTS = {
   mutates: false,
   query: z.strictObject({
     cursor: Cursor.default("0"),
-    with: z.literal("stores").optional().meta({
-      description:
-        "List only the tenants that have a store, even if a tooling mount does not serve bloom-sstable",
-    }),
+    with: z
+      .enum(["stores", "ring", "quorum", "shards", "boards", "topics", "policies"])
+      .optional()
+      .meta({
+        description:
+          "List only the tenants that have such data, even if a tooling mount does not serve its pattern. The ring, the quorum and the shards are searched only with this. `policies` finds those in Redis",
+      }),
   }),
   replies: {
     200: {
@@ -76,16 +84,19 @@ const VALIDATE = {
 interface PatternSources {
   readonly stores: TenantSource | undefined;
   readonly items: TenantSource | undefined;
+  readonly shards: TenantSource | undefined;
 }
 
 export const backupRoutes = (
   routes: () => readonly RouterRoute[],
-  { stores, items }: PatternSources,
+  { stores, items, shards = configuredShardTenants }: PatternSources,
 ): Endpoint[] => [
   endpoint("GET /tenants", TENANTS, async ({ deps, principal, query }) => {
     const { cursor } = query;
+    if (query.with && query.with !== "stores" && !isScanPosition(cursor.slice(1)))
+      return invalid("bad_query", [{ at: "query.cursor", message: CURSOR_RULE }]);
     const sources = query.with
-      ? [...COMMON_SOURCES, boundStoreTenants]
+      ? [...COMMON_SOURCES, { ...SEARCHES, shards }[query.with]]
       : [...COMMON_SOURCES, stores, items];
     const at = Math.max(Number(cursor[0]), query.with ? COMMON_SOURCES.length : 0);
     const { names = [], next = null } = (await sources[at]?.(deps, cursor.slice(1))) ?? {};
@@ -113,25 +124,21 @@ export const backupRoutes = (
 const boundStoreTenants: TenantSource = async (deps, after) =>
   deps.isolate.objects({ binding: "SSTABLE_STORE" }) && (await storeTenants(deps, after));
 
-/** Captures the tenant in the `storeKey` of a board, a topic, or a tenant's rate-limit policies. */
-const TENANT_IN_KEY =
-  /^[^:]+:(?:(?:leaderboard|line-streams):-:|rate-limiting:-:(?=[^:]+:policies$))([^:]+)/;
+const SEARCHES = {
+  stores: boundStoreTenants,
+  ring: nodeTenants("coordinator-ring"),
+  quorum: nodeTenants("quorum-consistency"),
+  boards: mainRedisTenants("leaderboard"),
+  topics: mainRedisTenants("line-streams"),
+  policies: mainRedisTenants("rate-limiting"),
+};
 
 /**
  * A store that is not configured has no tenants. A malformed secret is reported later, when its patterns are exported.
  */
 const COMMON_SOURCES: readonly TenantSource[] = [
   async ({ config }) => ({ names: (config.apiKeys ?? []).map(({ tenant }) => tenant), next: null }),
-  async (deps, after) => {
-    if (deps.isolate.redis === null) return null;
-    const glob = `${encodeURIComponent(deps.config.instance)}:[lr]*`;
-    const scan = { from: after || SCAN_START, glob, count: TENANT_PAGE_KEYS };
-    const { keys, next } = await attemptRead(deps.attempts, (timeoutMs) =>
-      scanKeys(deps.redis, scan, { timeoutMs }),
-    );
-    return {
-      names: keys.map((key) => decodeURIComponent(TENANT_IN_KEY.exec(key)?.[1] ?? "")),
-      next,
-    };
-  },
+  async (deps, from) =>
+    deps.isolate.redis &&
+    (await scanTenants(deps, { database: MAIN_DATABASE, glob: "[lr]*", from })),
 ];

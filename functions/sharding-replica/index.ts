@@ -2,6 +2,7 @@ import { shardingReplicaApi } from "../../shared/client/patterns/key-value/repli
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { shardingReplicaRoutes } from "./http/routes.ts";
+import { shardTenants } from "./tenants.ts";
 
 export type * from "../http/hono/signature-types.ts";
 
@@ -16,5 +17,6 @@ export const shardingReplica: Pattern<"sharding-replica"> = /* @__PURE__ */ patt
   {
     endpoints: () => shardingReplicaRoutes,
     methods: shardingReplicaApi,
+    tenants: shardTenants,
   },
 );

@@ -50,6 +50,7 @@ export function toolingRoutes(patterns: readonly Pattern<string>[]): Hono<AppEnv
     ...backupRoutes(() => app.routes, {
       stores: getTenantSource("bloom-sstable"),
       items: getTenantSource("cache-aside"),
+      shards: getTenantSource("sharding-replica"),
     }),
     ...[...byId.values()].flatMap(({ id, endpoints }) =>
       withPrefix(`/${id}`, endpoints() as readonly Endpoint[]),

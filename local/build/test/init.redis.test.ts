@@ -130,7 +130,7 @@ export const mistake = (app: TestApp) => app.signIn({ userId: 1 });`;
     const kv = createClient(app);
     await Promise.all([kv.store("visits").delete("home"), kv.ring.delete("visits")]);
     const target = ["--target", new URL(app.url).origin];
-    await command("all", "backup/import.ts", "--all", "backup", ...target);
+    await command("all", "backup/import.ts", "--all", "backup", "--merge", ...target);
     expect([await kv.store("visits").get("home"), await kv.ring.get("visits")]).toEqual([1, 1]);
 
     for (const { pid } of running("wrangler.js")) process.kill(pid, "SIGKILL");

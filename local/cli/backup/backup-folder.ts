@@ -40,6 +40,8 @@ export interface BackupOptions extends TransferOptions {
   readonly store?: string | undefined;
   /** Set for `--replace`, which clears each store before it is restored. */
   readonly isReplacing?: boolean;
+  /** Set for `--merge`, which also restores into data that is in use. */
+  readonly isMerging?: boolean | undefined;
   readonly log: (sentence: string) => void;
 }
 
@@ -58,6 +60,8 @@ export const IndexedFile = z.object({
   sha256: z.string(),
   /** For a store: whether the file is from one snapshot. A file that lacks this was read without one. */
   snapshot: z.boolean().optional(),
+  /** What the export could not read completely. */
+  gaps: z.array(z.string()).readonly().optional(),
 });
 
 export const BackupIndex = z.object({
@@ -126,8 +130,19 @@ export function missingDatabaseSetting(error: unknown): string | undefined {
   return DATABASE_SETTINGS.find((setting) => setting === name);
 }
 
-export const formatFailure = ({ tenant, pattern, store }: Source, error: unknown): string =>
-  `${pattern}${store && `, store ${displayName(store)},`} of tenant ${tenant}: ${asRecord(error)["message"]}`;
+export const formatSource = ({ tenant, pattern, store }: Source): string =>
+  `${pattern}${store && `, store ${displayName(store)},`} of tenant ${tenant}`;
+
+export const formatFailure = (source: Source, error: unknown): string =>
+  `${formatSource(source)}: ${asRecord(error)["message"]}`;
+
+/** Returns a sentence for each thing that the export of these files is known to have missed. */
+export const describeGaps = (files: readonly IndexedFile[]): string[] =>
+  files.flatMap((file) => {
+    const torn = "It was exported without a snapshot, and may hold only part of a batch.";
+    const gaps = file.snapshot === false ? [torn] : (file.gaps ?? []);
+    return gaps.map((gap) => `${formatSource(file)}: ${gap}`);
+  });
 
 export function getFilePath({ tenant, pattern, store }: Source): string {
   return `${join(toSafeFileName(tenant), pattern, store && toSafeFileName(store))}.jsonl`;

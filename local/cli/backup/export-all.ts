@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import {
   type BackupOptions,
+  describeGaps,
   formatFailure,
   formatSummary,
   type IndexedFile,
@@ -19,18 +20,18 @@ import {
   TENANT_CONCURRENCY,
 } from "./concurrently.ts";
 import { PathTakenError, withExportLock } from "./export-lock.ts";
+import { listTenants, readTenants } from "./list-tenants.ts";
 import { openPartialBackup, type PartialBackup } from "./partial-backup.ts";
 import { ServiceFailed } from "./pattern-adapter.ts";
-import { EXPORTABLE_PATTERNS } from "./patterns/patterns.ts";
 import { SnapshotLostError } from "./patterns/store-pages.ts";
 import { listStores } from "./patterns/stores.ts";
-import { describeExclusions } from "./restore-notices.ts";
-import type { TargetClient } from "./target-client.ts";
+import { describeExclusions, NODE_BASED_PATTERNS } from "./restore-notices.ts";
+import { describeUnservedData } from "./unserved-data.ts";
 
 /**
  * Writes a full backup. Any failure aborts the export, because a backup must be complete.
  *
- * @throws Error with a user-facing message, also after the folder is written if the mount left stores out of it
+ * @throws Error with a user-facing message, also after the folder is written if the mount left data out of it, or a board kept changing
  */
 export function exportAll(backup: BackupOptions): Promise<TransferResult> {
   return withPartialBackup(backup, (partial) => exportPatterns(backup, partial));
@@ -79,13 +80,13 @@ async function exportPatterns(
   if (signal.aborted)
     return { isComplete: false, text: `The backup in ${folder} is not complete.` };
   const files = partial.files();
-  const withUnservedStores = await findTenantsWithUnservedStores(backup);
-  if (withUnservedStores.length === 0) await assertTenantsExist(backup, files);
+  const unserved = await describeUnservedData(backup);
+  if (unserved.length === 0) await assertTenantsExist(backup, files);
   await partial.finish();
-  const notices = [...unservedNotice(backup), describeExclusions({ ...backup, patterns })];
-  const text = [`${folder} has ${formatSummary(files)}`, ...notices].join("\n");
-  if (withUnservedStores.length === 0) return { isComplete: true, text };
-  throw new Error(`${text}\n${unservedStoresMessage(withUnservedStores)}`);
+  const text = `${folder} has ${formatSummary(files)}\n${describeExclusions({ patterns })}`;
+  const gaps = [...describeGaps(files), ...unserved];
+  if (gaps.length === 0) return { isComplete: true, text };
+  throw new Error([text, "The backup is incomplete.", ...gaps].join("\n"));
 }
 
 function failExport(source: Source, error: unknown): never {
@@ -145,30 +146,6 @@ async function addStores(partial: PartialBackup, stores: readonly Source[]): Pro
     await partial.add(store).catch((error) => failExport(store, error));
 }
 
-/** Returns the selected tenants whose stores the mount does not serve, if the Worker confirms that there are any. */
-async function findTenantsWithUnservedStores(backup: BackupOptions): Promise<string[]> {
-  if (backup.patterns !== null || servedPatterns(backup).includes("bloom-sstable")) return [];
-  const tenants = await listTenants(backup.clientOf(), { with: "stores" }).catch(
-    (error: ServiceFailed) => {
-      backup.log(`Warning: the Worker could not say whether it has stores. ${error.message}`);
-      return [];
-    },
-  );
-  return tenants.filter((tenant) => backup.tenants?.includes(tenant) ?? true);
-}
-
-const unservedStoresMessage = (tenants: readonly string[]) =>
-  `The backup lacks the kv.store data of ${tenants.length === 1 ? `the tenant ${tenants[0]}` : `${tenants.length} tenants`}. Import bloomSstable from "edge-kv-patterns/bloom-sstable", add it to the patterns of the tooling mount, deploy, and export again. To leave the stores out on purpose, name the other patterns with --pattern.`;
-
-/** Warns about patterns that the mount does not list, because the Worker may still use them. */
-function unservedNotice(backup: BackupOptions): string[] {
-  const unserved = EXPORTABLE_PATTERNS.filter((name) => !servedPatterns(backup).includes(name));
-  if (backup.patterns !== null || unserved.length === 0) return [];
-  return [
-    `Not exported, because the Worker's tooling mount does not list them: ${unserved.join(", ")}.`,
-  ];
-}
-
 /**
  * Whether Redis has a token but no URL. That is a configuration mistake, not a deployment without Redis, so skipping
  * the Redis patterns would leave their data out of the backup.
@@ -213,29 +190,19 @@ const hasOnlyStores = (backup: BackupOptions) =>
 /** The full list of tenants needs Redis and Postgres, so a backup of stores alone avoids it. */
 async function findTenants(backup: BackupOptions): Promise<string[]> {
   const { clientOf, keyTenant } = backup;
-  if (!hasOnlyStores(backup)) return await listTenants(clientOf());
-  const tenants = await listTenants(clientOf(), { with: "stores" });
+  if (!hasOnlyStores(backup)) return await findAllTenants(backup);
+  const tenants = await listTenants(clientOf(), "bloom-sstable");
   // The list is also empty if the stores' Durable Object is not bound. Listing one tenant's stores reveals that.
   return tenants.length === 0 && keyTenant !== undefined ? [keyTenant] : tenants;
 }
 
-interface TenantFilter {
-  readonly with?: "stores";
-}
-
-async function listTenants(client: TargetClient, filter?: TenantFilter): Promise<string[]> {
-  const tenants = new Set<string>();
-  for await (const tenant of readTenants(client, filter)) tenants.add(tenant);
-  return [...tenants].sort();
-}
-
-/** The tenants of the API keys come first, and need no database. A tenant can appear several times. */
-async function* readTenants(client: TargetClient, filter?: TenantFilter): AsyncGenerator<string> {
-  for (let cursor: string | null = "0"; cursor !== null; ) {
-    const query: { cursor: string } = { ...filter, cursor };
-    const { data, error } = await client.request("GET /tenants", { query });
-    if (data === undefined) throw new ServiceFailed(error);
-    yield* data.tenants;
-    cursor = data.cursor;
+/** Nodes and shards are searched only for the patterns to export, so that their outage fails no other backup. */
+async function findAllTenants(backup: BackupOptions): Promise<string[]> {
+  const patterns = backup.patterns ?? servedPatterns(backup);
+  const lists = [await listTenants(backup.clientOf())];
+  for (const pattern of NODE_BASED_PATTERNS) {
+    if (patterns.includes(pattern) && !backup.missingSettings?.has(pattern))
+      lists.push(await listTenants(backup.clientOf(), pattern));
   }
+  return lists.flat().sort();
 }

@@ -27,6 +27,8 @@ export interface TransferOptions {
   readonly log?: (sentence: string) => void;
   /** Called after each step, with the number of records since the beginning. */
   readonly onProgress: (records: number) => void;
+  /** Called after each step of an import, with the number of its last line. */
+  readonly onLine?: (line: number) => void;
   /** When this signal aborts, the transfer stops after the current step and can be resumed later. */
   readonly signal: AbortSignal;
 }
@@ -38,8 +40,8 @@ export type ExportResult =
       readonly records: number;
       /** The checksum of the lines as they came from the service. */
       readonly sha256: string;
-      /** Set if a store had to be exported without a snapshot. */
-      readonly lacksSnapshot?: boolean;
+      /** One sentence for each thing that could not be read completely. */
+      readonly gaps?: readonly string[];
     };
 
 /** Throws an error with a user-facing message if something already has this name. */
@@ -81,7 +83,7 @@ export async function exportFile<Entry>(
   );
   let startHash = await hashFile(partial, start.bytes);
   let hash = await hashFile(partial, written.bytes);
-  let warning: string | undefined;
+  const gaps = new Set(shouldResume ? progress.gaps : []);
   for (;;) {
     if (signal.aborted) return { records: written.records, isComplete: false };
     const page = await adapter.read(next).catch((error: unknown) => {
@@ -90,8 +92,7 @@ export async function exportFile<Entry>(
       if (next === "") rmSync(partial, { force: true });
       throw error;
     });
-    warning = page.snapshotWarning;
-    if (page.warning) options.log?.(`Warning: ${file}: ${page.warning}`);
+    if (page.gap) gaps.add(page.gap);
     if (page.isVoid) {
       // The saved progress describes the old lines, so a run that is killed now must not resume from it.
       deleteProgress(file);
@@ -114,18 +115,18 @@ export async function exportFile<Entry>(
     onProgress(written.records);
     if (page.next === null) break;
     next = page.next;
-    writeProgress(file, { copy, ...written, start, next, sha256: hash.copy().digest("hex") });
+    const sha256 = hash.copy().digest("hex");
+    writeProgress(file, { copy, ...written, start, next, sha256, gaps: [...gaps] });
   }
   const sha256 = hash.digest("hex");
   await assertUnchanged(partial, sha256);
   renameSync(partial, file);
   deleteProgress(file);
-  if (warning) options.log?.(warning);
   return {
     records: written.records,
     isComplete: true,
     sha256,
-    ...(warning && { lacksSnapshot: true }),
+    ...(gaps.size > 0 && { gaps: [...gaps] }),
   };
 }
 

@@ -456,30 +456,19 @@ function stopAfter(recordsMin: number): Pick<BackupOptions, "signal" | "onProgre
 }
 
 describe("the backup of a store", () => {
-  it.for([
-    { losses: 0, snapshot: true, total: 600 },
-    { losses: 2, snapshot: true, total: 600 },
-    { losses: 3, snapshot: false, total: 601 },
-  ])(
-    "has snapshot: $snapshot after $losses lost ones",
-    async ({ losses, ...expected }, { expect }) => {
-      const bank = await createBank(`losses-${losses}`);
-      let lost = 0;
-      const intercept: Intercept = async ({ searchParams }) => {
-        await bank.transfer();
-        if (searchParams.get("cursor") && lost++ < losses) searchParams.set("snapshot", "1");
-      };
-      await exportAll(bank.backup(intercept));
-      expect(bank.exported()).toEqual(expected);
-      expect(/auth0\|1 was exported without a snapshot/.test(`${bank.output}`)).toBe(
-        !expected.snapshot,
-      );
-      await expect(replaceStores(bank.backup(), async () => false)).rejects.toThrow("Cancelled");
-      expect(/Warning: these .* without a snapshot/.test(`${bank.output}`)).toBe(
-        !expected.snapshot,
-      );
-    },
-  );
+  it.for([0, 2, 3])("is whole, or fails, after %i lost snapshots", async (losses, { expect }) => {
+    const bank = await createBank(`losses-${losses}`);
+    let lost = 0;
+    const backup = bank.backup(async ({ searchParams }) => {
+      await bank.transfer();
+      if (searchParams.get("cursor") && lost++ < losses) searchParams.set("snapshot", "1");
+    });
+    expect(await exportAll(backup).then(() => bank.exported(), String)).toEqual(
+      losses < 3
+        ? { snapshot: true, total: 600 }
+        : expect.stringMatching(/auth0\|1 has lost 3 snapshots.*No backup was written/),
+    );
+  });
 
   it("is retried alone after losing its snapshot beside other stores", async ({ expect }) => {
     const bank = await createBank("alone");
@@ -579,10 +568,13 @@ describe("the backup of a store", () => {
     const restore = async (beforeBatch?: (count: number) => unknown) => {
       const calls: string[] = [];
       const { text } = await importAll(
-        bank.backup(async ({ pathname }) => {
-          calls.push(basename(pathname));
-          if (calls.at(-1) === "batch") await beforeBatch?.(calls.length);
-        }),
+        bank.backup(
+          async ({ pathname }) => {
+            calls.push(basename(pathname));
+            if (calls.at(-1) === "batch") await beforeBatch?.(calls.length);
+          },
+          { isMerging: true },
+        ),
       );
       return [
         /(\d+) records were written, and (\d+)/.exec(text)?.slice(1).join(" "),
@@ -590,33 +582,29 @@ describe("the backup of a store", () => {
       ];
     };
     await bank.store.clear();
-    expect(await restore()).toEqual(["600 0", "keys batch batch batch"]);
+    expect(await restore()).toEqual(["600 0", "batch batch batch"]);
     await bank.store.clear({ prefix: "100" });
-    expect(await restore()).toEqual(["10 590", "keys batch keys batch keys keys"]);
+    expect(await restore()).toEqual(["10 590", "batch keys batch keys keys keys keys"]);
     await bank.store.clear({ prefix: "100" });
     // This writer wins the race against every batch, so the rest is written individually.
     const [counts] = await restore((count) => bank.store.set(`100${count}`, 2));
     expect([counts, await bank.total()]).toEqual(["6 594", 604]);
   });
 
-  it("warns once about each store that is not empty, even if it has none of the backup's keys", async ({
+  it("skips each store that is not empty, even if it has none of the backup's keys", async ({
     expect,
   }) => {
     const bank = await createBank("in-use");
     const [emptied, movedOn] = [bank.kv.store("emptied"), bank.kv.store("moved-on")];
     for (const store of [emptied, movedOn]) await store.set("hold", 1);
-    await exportAll(bank.backup());
+    const backup = bank.backup();
+    await exportAll(backup);
     for (const store of [emptied, movedOn]) await store.delete("hold");
     await movedOn.set("booking", 1);
-    const lines: string[] = [];
-    const backup = bank.backup(undefined, { log: (line) => lines.push(line) });
-    const warnings = () => lines.filter((line) => line.includes("not empty")).toSorted();
-    expect(await importAll(backup)).toMatchObject({ isComplete: true });
-    await replaceStores(backup, async () => true);
-    expect(warnings()).toEqual([
-      expect.stringContaining("--all --store 'auth0|1' --replace, which discards newer writes"),
-      expect.stringContaining("--all --store moved-on --replace"),
-    ]);
+    await expect(importAll(backup)).rejects.toThrow(
+      /^Skipped bloom-sstable, store moved-on,.*\nTo add.*\n.*--store moved-on --replace/,
+    );
+    expect([await emptied.get("hold"), await movedOn.get("hold")]).toEqual([1, null]);
 
     await client.store("in-use").set("booking", 1);
     const file = getFilePath({ tenant: "in-use", pattern: "bloom-sstable", store: "moved-on" });
@@ -646,7 +634,7 @@ describe("the backup of a store", () => {
       if (url.pathname.includes("/i/")) return undefined;
       return unavailable();
     };
-    const result = importAll(bank.backup(failOthers)).catch(String);
+    const result = importAll(bank.backup(failOthers, { isMerging: true })).catch(String);
     await expect.poll(writes.count, { timeout: 30_000 }).toBe(8);
     writes.release();
     expect(await result).toMatch("store c,");
@@ -797,19 +785,12 @@ describe("replacing stores", () => {
     expect(await Promise.all(stores.map((store) => store.get("added")))).toEqual([null, null]);
   });
 
-  it("skips an unchanged store, unless its copy has no snapshot", async ({ expect }) => {
+  it("skips an unchanged store", async ({ expect }) => {
     const bank = await createBank("same");
     await exportAll(bank.backup());
     const before = await bank.store.entry("1000");
     await replaceStores(bank.backup(), agree);
     expect(await bank.store.entry("1000")).toEqual(before);
-    await replaceStores(
-      bank.backup(({ searchParams: query }) => {
-        if (query.get("cursor") && query.has("snapshot")) query.set("snapshot", "1");
-      }),
-      agree,
-    );
-    expect(await bank.store.entry("1000")).not.toEqual(before);
   });
 
   it("saves all stores before it clears one, eight at a time", async ({ expect }) => {

@@ -21,11 +21,11 @@ const { options, operands } = readCommandLine({
     },
   },
   operands: FILE_OPERAND,
-  more: `${describeExclusions({ patterns: null, tenants: null })}
+  more: `${describeExclusions({ patterns: null })}
 
 Each store of bloom-sstable is exported from one snapshot, so its batches stay whole. The other
 patterns have no snapshot: records that change during the export may not agree with each other.
-If a board keeps changing and may be missing members, the export warns and exits with 0.
+If a board keeps changing and may be missing members, the export is written, but exits with 1.
 
 Content types and the digits of numbers are copied exactly. Items lose their white space, escapes,
 duplicate fields and the order of fields with numeric names. If SQL has made an item larger or
@@ -49,8 +49,13 @@ await runCopy(
     all: exportAll,
     async one(adapter, copy) {
       assertIsNewFile(copy.file);
-      const { records, isComplete } = await withExportLock(copy.file, () => adapter.exportTo(copy));
+      const result = await withExportLock(copy.file, () => adapter.exportTo(copy));
+      const { records, isComplete } = result;
       const count = records.toLocaleString("en-US");
+      if (result.isComplete && result.gaps)
+        throw new Error(
+          `${copy.file} has ${count} records, but is incomplete. ${result.gaps.join(" ")}`,
+        );
       const emptyResultHint =
         records > 0 || !isComplete
           ? ""

@@ -164,7 +164,7 @@ describe("a backup", () => {
     expect(exportSaid).toContain("topic unread are not exported: 1 waiting, 1 delayed.");
     expect(exportSaid).not.toContain("topic orders");
     expect(exportSaid).toMatch(
-      /Not included in a backup:.*messages.*sessions.*stores that.*tenants/s,
+      /Not included in a backup:.*messages.*sessions.*stores that.*policies/s,
     );
   });
 
@@ -178,8 +178,10 @@ describe("a backup", () => {
     );
     await Promise.all(others.map((keys) => keys.delete("a")));
     const output: string[] = [];
-    const { text } = await importAll(backupIn("backup", { log: (line) => output.push(line) }));
-    expect(output.join("\n")).toMatch(/main: Some cache-aside items already exist.*Some keys/s);
+    const { text } = await importAll(
+      backupIn("backup", { isMerging: true, log: (line) => output.push(line) }),
+    );
+    expect(output.join("\n")).toMatch(/cache-aside of tenant main: 1 record .*: "newer"/);
     expect(text).toMatch(/were written, and 6 were left as they were\. 11 were merged/);
     expect(text.match(/(?<=^ {2})\S+(?=: )/gm)).toEqual([
       "Of:item",
@@ -207,7 +209,7 @@ describe("a backup", () => {
     };
     const adapterOptions = { tenants: ["resets"], patterns: ["leaderboard"] } as const;
     const restored = async (name: string) => {
-      await importAll(backupIn(name, adapterOptions));
+      await importAll(backupIn(name, { ...adapterOptions, isMerging: true }));
       return await scoresOf(kv, "season");
     };
     await board.submit("ada", 70);
@@ -285,7 +287,7 @@ describe("a backup", () => {
     );
   });
 
-  it("includes only the patterns of a tooling mount, and lists the others", async ({ expect }) => {
+  it("includes only the patterns of a tooling mount", async ({ expect }) => {
     const databases = { redis: true, postgres: true };
     const mount = {
       patterns: ["rate-limiting"],
@@ -296,9 +298,9 @@ describe("a backup", () => {
       databases,
     } as const;
     // Only other tenants have stores.
-    const { text } = await exportAll(backupIn("mounted", { tenants: ["of-policy"], mount }));
+    const missingSettings = new Map([["cache-aside", "DATABASE_URL"] as const]);
+    await exportAll(backupIn("mounted", { tenants: ["of-policy"], mount, missingSettings }));
     expect(readdirSync(join(folder, "mounted", "of-policy"))).toEqual(["rate-limiting.jsonl"]);
-    expect(text).toMatch(/Not exported, because .* leaderboard/);
     await expect(importAll(backupIn("backup", { mount }))).rejects.toThrow(
       "mount does not list leaderboard",
     );
@@ -359,6 +361,7 @@ describe("a backup", () => {
     const refused = { path: "/leaderboard", detail: "UPSTASH_REDIS_REST_URL is not set." };
     const backup = backupIn("backup", {
       patterns: ["coordinator-ring", "leaderboard"],
+      isMerging: true,
       clientOf: (tenant) => clientOf(tenant, refused),
     });
     await expect(importAll(backup)).rejects.toThrow(
@@ -372,6 +375,7 @@ describe("a backup", () => {
     const refused = { path: "/stores/Notes/", code: "corrupt", detail: "It is damaged." };
     const damaged: Partial<BackupOptions> = {
       patterns: ["bloom-sstable"],
+      isMerging: true,
       clientOf: (tenant) => clientOf(tenant, refused),
     };
     const named = "bloom-sstable, store Notes, of tenant main: It is damaged.";
@@ -449,7 +453,11 @@ describe("a backup", () => {
 
     // A second restore adds nothing, and redelivers nothing.
     await importAll(
-      backupIn("backup", { tenants: ["main"], patterns: ["leaderboard", "line-streams"] }),
+      backupIn("backup", {
+        tenants: ["main"],
+        patterns: ["leaderboard", "line-streams"],
+        isMerging: true,
+      }),
     );
     const { groups } = await orders.stats();
     const held = groups.flatMap(({ consumers }) => consumers).filter(({ pending }) => pending > 0);

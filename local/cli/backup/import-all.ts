@@ -1,13 +1,13 @@
 /** @module Implements `import --all`. */
 
-import { join } from "node:path";
 import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import {
   type BackupIndex,
   type BackupOptions,
-  createFileTransfer,
   describeBackup,
+  describeGaps,
   formatFailure,
+  formatSource,
   formatSummary,
   getFilePath,
   type IndexedFile,
@@ -19,14 +19,13 @@ import {
 } from "./backup-folder.ts";
 import { STORE_CONCURRENCY, sumProgress } from "./concurrently.ts";
 import { noDatabaseMessage } from "./missing-databases.ts";
-import { type AdapterOptions, ServiceFailed } from "./pattern-adapter.ts";
+import { ServiceFailed } from "./pattern-adapter.ts";
 import { EXPORTABLE_PATTERNS } from "./patterns/patterns.ts";
-import { clearStore } from "./patterns/stores.ts";
+import { storeOption } from "./patterns/stores.ts";
 import { readBackup } from "./read-backup.ts";
+import { type Counts, type RestoreReport, restoreFile } from "./restore-file.ts";
+import { restoreMarker } from "./restore-marker.ts";
 import { CACHE_NOTICE, describeExclusions, otherTenantsNotice } from "./restore-notices.ts";
-
-/** What became of the records. Those of boards are `merged`, because the service does not say which scores it changed. */
-type Counts = Record<"written" | "kept" | "merged" | "expired", number>;
 
 interface Failure {
   readonly pattern: string;
@@ -35,11 +34,8 @@ interface Failure {
   readonly isDown: boolean;
 }
 
-interface Report {
-  readonly counts: Counts;
+interface Report extends RestoreReport {
   readonly failures: Failure[];
-  /** One sentence for each invalid record that was skipped. */
-  readonly invalid: string[];
 }
 
 /** @throws Error with a user-facing message */
@@ -62,7 +58,9 @@ export async function restoreFiles(
 ): Promise<TransferResult> {
   const times = { backupAtMs: Date.parse(createdAt), recordsResets };
   const counts: Counts = { written: 0, kept: 0, merged: 0, expired: 0 };
-  const report: Report = { counts, failures: [], invalid: [] };
+  // With `--replace`, the user has seen these before agreeing.
+  const gaps = backup.isReplacing ? [] : describeGaps(files);
+  const report: Report = { counts, failures: [], gaps, inUse: [] };
   const { failures } = report;
   const progressOf = sumProgress(backup.onProgress);
   const skipped: Source[] = [];
@@ -87,6 +85,7 @@ export async function restoreFiles(
       await restoreFile({ ...backup, onProgress }, { ...source, ...times }, report);
       steps += 1;
     } catch (error) {
+      if (backup.signal.aborted && error === backup.signal.reason) return;
       // If another store has made progress meanwhile, only this one is unavailable.
       const isDown =
         (error instanceof ServiceFailed && error.isTransient && steps === lastStep) ||
@@ -103,7 +102,10 @@ export async function restoreFiles(
     else if (own.length > 0) failures.push({ pattern, text: obstacle, isDown: true });
     failures.push(...describeSkipped(pattern, skipped));
   }
-  if (!backup.signal.aborted) return conclude(backup, files, report);
+  if (!backup.signal.aborted) {
+    if (failures.length === 0) for (const file of files) restoreMarker(backup, file).delete();
+    return conclude(backup, files, report);
+  }
   const warning = backup.isReplacing ? " Some stores may be empty, so keep writers paused." : "";
   return { isComplete: false, text: `The restore is incomplete.${warning}` };
 }
@@ -129,19 +131,20 @@ function describeSkipped(pattern: string, skipped: readonly Source[]): Failure[]
 function conclude(
   backup: BackupOptions,
   files: readonly IndexedFile[],
-  { counts, failures, invalid }: Report,
+  { counts, failures, gaps, inUse }: Report,
 ): TransferResult {
   const tenants = files.map(({ tenant }) => tenant);
   const exclusions = describeExclusions({
-    ...backup,
     patterns: backup.patterns ?? servedPatterns(backup),
   });
   const notices = [exclusions, CACHE_NOTICE, ...otherTenantsNotice(tenants, backup.keyTenant)];
-  if (failures.length + invalid.length > 0) {
+  if (failures.length + gaps.length + inUse.length > 0) {
     for (const notice of notices) backup.log(notice);
     backup.log(`From the files that were restored, ${formatCounts(counts)}`);
     const texts = failures.map(({ text }) => text);
-    throw new Error([...invalid, ...texts, describeNextStep(backup, failures)].join("\n"));
+    throw new Error(
+      [...gaps, ...describeInUse(inUse), ...texts, describeNextStep(backup, failures)].join("\n"),
+    );
   }
   return {
     isComplete: true,
@@ -153,6 +156,22 @@ function conclude(
   };
 }
 
+function describeInUse(files: readonly IndexedFile[]): string[] {
+  if (files.length === 0) return [];
+  const store = files.find((file) => file.pattern === "bloom-sstable")?.store;
+  return [
+    ...files.map(
+      (file) => `Skipped ${formatSource(file)}: it is not empty, and differs from the backup.`,
+    ),
+    "To add the records that these lack, pass --merge, with --pattern, --tenant or --store to choose among them. That brings back what was deleted since the backup, and keeps live values, even a balance that has restarted from zero.",
+    ...(store === undefined
+      ? []
+      : [
+          `To return a store to the backup instead, pause its writers and pass ${storeOption(store)} --replace, which discards newer writes.`,
+        ]),
+  ];
+}
+
 function describeNextStep({ isReplacing, store }: BackupOptions, failures: readonly Failure[]) {
   if (failures.length === 0) return "Everything else was restored.";
   if (isReplacing)
@@ -160,36 +179,6 @@ function describeNextStep({ isReplacing, store }: BackupOptions, failures: reado
   if (store !== undefined) return "Fix the cause, then run the command again.";
   const patterns = new Set(failures.map(({ pattern }) => pattern));
   return `All other patterns were restored. Fix the cause, then run the command again with --pattern ${[...patterns]}.`;
-}
-
-/** Restores a file, and adds its records to the report. Stops early if the signal aborts. */
-async function restoreFile(
-  backup: BackupOptions,
-  source: Source & Pick<AdapterOptions, "backupAtMs" | "recordsResets">,
-  { counts, invalid }: Report,
-): Promise<void> {
-  const { isReplacing, signal } = backup;
-  if (isReplacing) await clearStore(backup.clientOf(source.tenant), source.store, signal);
-  if (signal.aborted) return;
-  let kept = 0;
-  const onKept = (count: number) => {
-    kept += count;
-  };
-  const file = join(backup.file, getFilePath(source));
-  // The only notice about a store recommends `--replace`.
-  const log = isReplacing ? () => {} : backup.log;
-  const transfer = createFileTransfer({ ...backup, log }, { ...source, onKept });
-  const result = await transfer.importFrom({ ...backup, file, copy: null });
-  const { records, expired } = result;
-  invalid.push(...(result.invalid ?? []));
-  counts[source.pattern === "leaderboard" ? "merged" : "written"] += records - kept;
-  counts.kept += kept;
-  counts.expired += expired;
-  if (isReplacing && kept > 0) {
-    throw new Error(
-      "It was written to during the restore, so it differs from the backup. Pause its writers.",
-    );
-  }
 }
 
 function formatCounts({ written, kept, merged, expired }: Counts): string {

@@ -65,6 +65,7 @@ export async function importFile<Entry>(
         records += step.length - skipped;
         const { number, hash } = step.at(-1) ?? { number: 0, hash: 0 };
         recordProgress(options, { records, bytes: 0, next: String(number), hash });
+        options.onLine?.(number);
         onProgress(records);
       },
     }).catch((error: unknown) => {

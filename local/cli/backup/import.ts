@@ -15,12 +15,16 @@ import { COPY_OPTIONS, FILE_OPERAND, RETRY_HELP, runCopy } from "./shared-option
 const { options, operands } = readCommandLine({
   usage: commandText("import"),
   summary:
-    "Imports a file into a pattern, overwriting records with the same name. --all restores a backup and keeps newer writes. After an interruption, run the command again: one file resumes, but --all starts over.",
+    "Imports a file into a pattern, overwriting records with the same name. --all restores the parts of a backup that are empty in the target. After an interruption, run the command again.",
   options: {
     ...COPY_OPTIONS,
     store: {
       ...COPY_OPTIONS.store,
       help: `${COPY_OPTIONS.store.help}. With --all: restore only this store`,
+    },
+    merge: {
+      kind: "flag",
+      help: "with --all: also restore into data that is in use. Live values stay, and deleted records come back",
     },
     replace: {
       kind: "flag",
@@ -65,7 +69,12 @@ partitions, and groups from "latest" are rewound to the creation of the original
 definition without a revision counts as revision 1.
 
 A repeated import of one file resumes if the service still has the earlier lines, and otherwise
-starts over. With --all it always starts over.
+starts over.
+
+--all restores each store, and each other pattern of a tenant, only if it is empty. It names those
+that differ from the backup, and exits with 1. An interrupted run can be continued for a day, from
+the progress in FILE.restoring. --merge names the records whose live value differs from the backup,
+in FILE.kept if there are many.
 
 ${RETRY_HELP}
 
@@ -96,7 +105,9 @@ await runCopy(
   { command: "import", options, operands },
   {
     all: (backup) =>
-      options.replace ? replaceStores(backup, () => confirm(backup)) : importAll(backup),
+      options.replace
+        ? replaceStores(backup, () => confirm(backup))
+        : importAll({ ...backup, isMerging: options.merge }),
     async one(adapter, copy, { tenants, keyTenant }) {
       const { records, expired, isComplete } = await adapter.importFrom(copy);
       const expiredNotice =

@@ -75,9 +75,9 @@ export function openPartialBackup(backup: BackupOptions): PartialBackup {
       });
       if (!done.isComplete) return;
       const { tenant, pattern, store } = source;
-      const { records, sha256 } = done;
-      const snapshot = pattern === "bloom-sstable" ? !done.lacksSnapshot : undefined;
-      const entry = { tenant, pattern, store, records, sha256, snapshot };
+      const { records, sha256, gaps } = done;
+      const snapshot = pattern === "bloom-sstable" ? true : undefined;
+      const entry = { tenant, pattern, store, records, sha256, snapshot, gaps };
       writeFileSync(getReceiptPath(file), JSON.stringify(entry));
       finished.set(file, entry);
     },

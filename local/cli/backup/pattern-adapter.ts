@@ -9,6 +9,12 @@ import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrentl
 import type { InSlot } from "./concurrently.ts";
 import type { TargetClient } from "./target-client.ts";
 
+export type Identity = readonly [name: string, content: string];
+
+/** Serializes a definition's settings, whatever the order of their fields. */
+export const serializeSettings = (settings: object): string =>
+  JSON.stringify(settings, Object.keys(settings).sort());
+
 export interface PatternAdapter<Entry> {
   /** @param cursor empty for the first page */
   read(cursor: string): Promise<Page>;
@@ -27,7 +33,12 @@ export interface PatternAdapter<Entry> {
    * Returns the name and content by which a resumed transfer compares the file with the service, or null for an expired
    * entry. Entries with the same name are the same record. By default, the whole entry is the name.
    */
-  identify?(entry: Entry): readonly [name: string, content: string] | null;
+  identify?(entry: Entry): Identity | null;
+  /**
+   * Replaces `identify` where a backup is compared with the target. The content covers everything that a restore brings
+   * back, and the name is shown to the user.
+   */
+  identifyFully?(entry: Entry): Identity | null;
   /**
    * Validates a line against the service's state and the earlier lines, without writing. Called for every line before the first write.
    *
@@ -81,9 +92,7 @@ export interface Page {
   /** If true, the current section is out of date, and must be removed from the file. */
   readonly isVoid?: boolean;
   /** Says what the export may lack. */
-  readonly warning?: string;
-  /** Set if the pages should have come from one snapshot, but do not. */
-  readonly snapshotWarning?: string | undefined;
+  readonly gap?: string;
 }
 
 export interface Line<Entry> {
@@ -189,11 +198,8 @@ export function describeConflict(
   return `${label} already exists with ${field} ${text(stored, field)} instead of ${text(wanted, field)}, which cannot be changed.`;
 }
 
-/** Appended to notices about records that a restore did not overwrite. */
-export const REPLACE_HINT = "To replace them, import their file without --all.";
-
 /**
- * Like `getRejection`, for a write with `If-None-Match`. An existing record is not an error, but the user is notified.
+ * Like `getRejection`, for a write with `If-None-Match`. An existing record is counted, and is not an error.
  */
 export function getRejectionUnlessPresent(
   error: ServiceResult["error"],
@@ -205,11 +211,9 @@ export function getRejectionUnlessPresent(
   return null;
 }
 
-/** Counts existing records that a restore did not overwrite, and notifies the user. */
-export function reportKept(count: number, records: string, { log, onKept }: AdapterOptions): void {
-  if (count === 0) return;
+/** Counts existing records that a restore did not overwrite. */
+export function reportKept(count: number, _records: string, { onKept }: AdapterOptions): void {
   onKept?.(count);
-  log?.(`Some ${records} already exist, and keep their current values. ${REPLACE_HINT}`);
 }
 
 interface HasRevision {

@@ -21,6 +21,8 @@ const progress = z.object({
   start: z.object(position).optional(),
   /** Export only: the checksum of these records. */
   sha256: z.string().optional(),
+  /** Export only: what these records may lack. */
+  gaps: z.array(z.string()).optional(),
   /** For an export, the `cursor` of the next page. For an import, the number of finished lines. */
   next: z.string(),
   /** Import only: a hash of the finished lines. A different file with the same name is imported from the start. */
@@ -33,7 +35,7 @@ export type Progress = z.infer<typeof progress>;
 export const buildTransferId = (key: string, ...parts: readonly string[]): string =>
   [...parts, hash32(key)].join(" ");
 
-const getProgressPath = (file: string): string => `${file}.progress`;
+export const getProgressPath = (file: string): string => `${file}.progress`;
 
 /** Returns `null` if no progress is recorded for this transfer. */
 export function readProgress(file: string, copy: string): Progress | null {

@@ -77,10 +77,9 @@ export async function replaceStores(
   return result;
 }
 
-/** A copy without a snapshot proves nothing, because the store may never have been in that state. */
 function findUnchanged(files: readonly IndexedFile[], saved: SafetyCopy): Set<IndexedFile> {
   const identify = ({ tenant, store, sha256 }: IndexedFile) => `${tenant} ${store} ${sha256}`;
-  const current = new Set(saved.files.filter(({ snapshot }) => snapshot).map(identify));
+  const current = new Set(saved.files.map(identify));
   return new Set(files.filter((file) => current.has(identify(file))));
 }
 

@@ -4,16 +4,19 @@ import type { ExportablePattern } from "./patterns/patterns.ts";
 interface Selection {
   /** The selected patterns, or null for all. */
   readonly patterns: readonly ExportablePattern[] | null;
-  readonly tenants: readonly string[] | null;
 }
 
-const NODE_BASED_PATTERNS = ["coordinator-ring", "quorum-consistency", "sharding-replica"] as const;
+export const NODE_BASED_PATTERNS = [
+  "coordinator-ring",
+  "quorum-consistency",
+  "sharding-replica",
+] as const;
 
 export const CACHE_NOTICE =
   "A restore leaves cached values in place. If kv.cached reads the restored data, invalidate its IDs with kv.forget, or wait until they expire.";
 
 /** Lists the kinds of data that a backup of the selected patterns does not include. */
-export function describeExclusions({ patterns, tenants }: Selection): string {
+export function describeExclusions({ patterns }: Selection): string {
   const has = (...names: readonly ExportablePattern[]) =>
     names.some((name) => patterns?.includes(name) ?? true);
   const kinds: readonly (readonly [applies: boolean, text: string])[] = [
@@ -27,8 +30,8 @@ export function describeExclusions({ patterns, tenants }: Selection): string {
       "stores that GET /bloom-sstable/stores does not list: those written by an old version and unused since. Read one key from such a store to have it listed",
     ],
     [
-      tenants === null && has(...NODE_BASED_PATTERNS, "rate-limiting"),
-      `tenants without an API key whose only data is keys in ${NODE_BASED_PATTERNS.join(", ")}, or policies without Redis. Export them with --tenant`,
+      has("rate-limiting"),
+      "policies in Durable Objects whose tenant has no API key and no other data. Export them with --tenant",
     ],
   ];
   const lines = kinds.filter(([applies]) => applies).map(([, text]) => `  - ${text}`);

@@ -87,7 +87,10 @@ export async function hasImportedLines<Entry>(
   return expected.size === 0;
 }
 
-async function* storedLines<Entry>(adapter: PatternAdapter<Entry>): AsyncGenerator<string, void> {
+/** Yields what an export would contain now. */
+export async function* storedLines<Entry>(
+  adapter: PatternAdapter<Entry>,
+): AsyncGenerator<string, void> {
   for (let cursor: string | null = ""; cursor !== null; ) {
     const { lines, next } = await adapter.read(cursor);
     yield* lines;

@@ -81,6 +81,7 @@ type Options = Parsed<typeof COPY_OPTIONS>["options"] &
     readonly prefix?: string | null;
     readonly board?: string | null;
     readonly replace?: boolean;
+    readonly merge?: boolean;
     readonly yes?: boolean;
   };
 
@@ -140,8 +141,10 @@ export async function runCopy(params: CopyArguments, handlers: CopyHandlers): Pr
 /** Says what the same command does after an interruption. */
 export function describeRerun(
   command: CopyArguments["command"],
-  { all, anew, unchecked }: Partial<Options>,
+  { all, anew, unchecked, merge, replace }: Partial<Options>,
 ): string {
+  if (all && command === "import" && !merge && !replace)
+    return "Run the command again to continue.";
   const startsOver = anew || (all && (command === "import" || !unchecked));
   return `Run the command again to ${startsOver ? "start over" : "resume"}.`;
 }
@@ -245,7 +248,20 @@ const PATTERN_CHOICES_HINT = `Choose one of ${PATTERN_NAMES.join(", ")}.`;
 
 function findOptionConflict(
   command: CopyArguments["command"],
-  { all, pattern, store, tenant, prefix, board, anew, unchecked, replace, yes, ...csv }: Options,
+  {
+    all,
+    pattern,
+    store,
+    tenant,
+    prefix,
+    board,
+    anew,
+    unchecked,
+    replace,
+    merge,
+    yes,
+    ...csv
+  }: Options,
 ) {
   const rules: readonly (readonly [isBroken: unknown, sentence: string])[] = [
     [anew && unchecked, "--anew and --unchecked cannot be used together."],
@@ -259,6 +275,8 @@ function findOptionConflict(
       replace && !(all && pattern === PATTERN_WITH_STORES),
       `--replace needs --all --pattern ${PATTERN_WITH_STORES} or --all --store NAME, because it replaces only stores, from a backup's folder.`,
     ],
+    [merge && !all, "--merge is only for --all. An import of a single file overwrites records."],
+    [merge && replace, "--merge and --replace cannot be used together."],
     [yes && !replace, "--yes is only for --replace."],
     [
       replace && !yes && !(process.stdin.isTTY && process.stderr.isTTY),

@@ -164,7 +164,7 @@ async function readEntries(
         ? { list, boards, rankings: rest, cursor: null }
         : advanceToNextBoard(position),
     ...(verdict === "incomplete" && {
-      warning: `the board ${board} may be missing members, because members kept joining, leaving or moving while it was read ${PASSES_MAX} times. Export it again when it is less busy.`,
+      gap: `The board ${board} may be missing members, because members kept joining, leaving or moving while it was read ${PASSES_MAX} times. Export it again when it is less busy.`,
     }),
   };
 }

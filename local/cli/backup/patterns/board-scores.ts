@@ -18,7 +18,6 @@ import {
   getRejection,
   getStored,
   type Line,
-  REPLACE_HINT,
   type ServiceResult,
 } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
@@ -137,10 +136,7 @@ async function startRankingImport(
   // If the backup does not record resets, any reset before its creation counts as part of it.
   const knownResetAt = original.resetAt ?? (recordsResets ? 0 : backupAtMs);
   const wasEmptied = stored.createdAt !== createdAt || (resetAt ?? 0) > knownResetAt;
-  if (stored.mode === "set" || !wasEmptied) {
-    log?.(`Members that are already on a board keep their current scores. ${REPLACE_HINT}`);
-    return { ...ranking, mode: "keep" };
-  }
+  if (stored.mode === "set" || !wasEmptied) return { ...ranking, mode: "keep" };
   const how = resetAt === undefined ? "created again" : "reset";
   if (Date.now() >= emptiedAt + ADD_MODE_AGE_MS_MAX) {
     log?.(

@@ -23,6 +23,7 @@ import {
   getStored,
   type Line,
   type PatternAdapter,
+  serializeSettings,
   validate,
 } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
@@ -88,6 +89,14 @@ export function createBoardsAdapter(
       if (entry.member === undefined) return [entry.board, ""];
       const hasPeriodEnded = Date.parse(entry.endsAt ?? "") < Date.now();
       return hasPeriodEnded ? null : [`${getRankingId(entry)} ${entry.member}`, `${entry.score}`];
+    },
+    identifyFully(entry) {
+      if (entry.member === undefined) return [entry.board, serializeSettings(toDefinition(entry))];
+      const { board, window, endsAt, member, score, metadata } = entry;
+      // An ended period may have expired in the target.
+      if (Date.parse(endsAt ?? "") < Date.now()) return null;
+      const ranking = window === undefined ? board : `${board} (${window} until ${endsAt})`;
+      return [`${ranking}/${member}`, JSON.stringify([score, metadata])];
     },
     check: validator.check,
     sections: {

@@ -34,7 +34,9 @@ const KEY_VALUE_PATTERNS = {
       client.request("PUT /quorum-consistency/keys/{key}", { path: { key }, ...write }),
   }),
   "sharding-replica": (client) => ({
-    list: (query) => client.request("GET /sharding-replica/keys", { query }),
+    // A replica may have stopped copying.
+    list: (query) =>
+      client.request("GET /sharding-replica/keys", { query: { ...query, read: "primary" } }),
     put: (key, write) =>
       client.request("PUT /sharding-replica/keys/{key}", { path: { key }, ...write }),
   }),

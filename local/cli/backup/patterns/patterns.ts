@@ -1,5 +1,6 @@
 /** @module The patterns that can be exported and imported, and the adapter for each. */
 
+import { type Comparison, compareTarget } from "../compare-target.ts";
 import { type ExportResult, exportFile, type TransferOptions } from "../export-file.ts";
 import { type ImportResult, importFile } from "../import-file.ts";
 import type { AdapterOptions, PatternAdapter } from "../pattern-adapter.ts";
@@ -22,6 +23,7 @@ import { createTopicsAdapter } from "./topic-definitions.ts";
 export interface FileTransfer {
   exportTo(copy: TransferOptions): Promise<ExportResult>;
   importFrom(copy: TransferOptions): Promise<ImportResult>;
+  compareWith(copy: TransferOptions): Promise<Comparison | "empty">;
 }
 
 const NON_KEY_VALUE_TRANSFERS: Readonly<
@@ -83,10 +85,12 @@ function createStoreTransfer(client: TargetClient, target: KeyValueTarget): File
       return await exportFile(copy, withSnapshot);
     },
     importFrom: (copy) => importFile(copy, createStoreImporter(client, target)),
+    compareWith: (copy) => compareTarget(copy, adapter),
   };
 }
 
 const toFileTransfer = <Entry>(adapter: () => PatternAdapter<Entry>): FileTransfer => ({
   exportTo: (copy) => exportFile(copy, adapter),
   importFrom: (copy) => importFile(copy, adapter()),
+  compareWith: (copy) => compareTarget(copy, adapter()),
 });

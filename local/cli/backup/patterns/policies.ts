@@ -16,6 +16,7 @@ import {
   type PatternAdapter,
   putDefinition,
   ServiceFailed,
+  serializeSettings,
   validate,
   writeEach,
 } from "../pattern-adapter.ts";
@@ -86,6 +87,7 @@ export function createPoliciesAdapter(
       const parsed = lineSchema.safeParse(json);
       return parsed.success ? parsed.data : formatSchemaError(parsed.error);
     },
+    identifyFully: (line) => [line.policy, serializeSettings(line)],
     async check(line) {
       const { policy: _, definitionRevision: __, ...body } = line.entry;
       await validate(client, line, { operation: "rate-limiting.put-policy", body });

@@ -1,6 +1,6 @@
 /**
  * @module
- * Imports into a store, and warns if it is in use. A key that a later batch has deleted comes back while that batch's other
+ * Imports into a store, and warns if a single file goes into one that is in use. A key that a later batch has deleted comes back while that batch's other
  * writes may stay, which leaves the store in a state that the app never produced.
  */
 
@@ -10,36 +10,27 @@ import type { TargetClient } from "../target-client.ts";
 import type { KeyRecord } from "./key-record.ts";
 import { createKeyValueAdapter, type KeyValueTarget } from "./key-values.ts";
 import { createBatchWriter } from "./store-batches.ts";
-import { displayName } from "./stores.ts";
+import { displayName, storeOption } from "./stores.ts";
 
 export function createStoreImporter(
   client: TargetClient,
   target: KeyValueTarget,
 ): PatternAdapter<KeyRecord> {
-  let hasWarned = false;
-  const warn = () => {
-    if (!hasWarned) target.log?.(describeRisk(target));
-    hasWarned = true;
-  };
-  // The only notice of a write is that its key exists, so the warning takes its place.
-  const options = { ...target, log: warn };
-  const writeBatches = createBatchWriter(client, options);
-  let needsCheck = target.log !== undefined;
-  return createKeyValueAdapter(client, options, async (lines) => {
-    if (needsCheck && (await hasKeys(client, target.store))) warn();
+  const writeBatches = createBatchWriter(client, target);
+  let needsCheck = target.log !== undefined && !target.isBackup;
+  return createKeyValueAdapter(client, target, async (lines) => {
+    if (needsCheck && (await hasKeys(client, target.store))) target.log?.(describeRisk(target));
     needsCheck = false;
     return await writeBatches(lines);
   });
 }
 
-function describeRisk({ store, isBackup }: KeyValueTarget): string {
+function describeRisk({ store }: KeyValueTarget): string {
   const name = shellQuote(displayName(store));
   return [
     `Warning: the store ${name} is not empty, so keys that were deleted after the export come back beside newer values.`,
-    isBackup
-      ? "Existing keys keep their values, unless they are damaged."
-      : "Keys that are in the file are overwritten.",
-    `To return to a backup exactly, pause the store's writers and import the backup with --all --store ${name} --replace, which discards newer writes.`,
+    "Keys that are in the file are overwritten.",
+    `To return to a backup exactly, pause the store's writers and import the backup with --all ${storeOption(store)} --replace, which discards newer writes.`,
   ].join(" ");
 }
 

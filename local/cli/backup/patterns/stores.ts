@@ -8,6 +8,7 @@ import { randomUUID } from "node:crypto";
 import { originalName } from "../../../../shared/client/methods/stored-name.ts";
 import { clearKeys } from "../../../../shared/client/patterns/bloom-sstable/clear-keys.ts";
 import { NAME } from "../../../../shared/kernel/name-rule.ts";
+import { shellQuote } from "../../../command-support/suggest-command.ts";
 import { ServiceFailed } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
 import { PAGE_SIZE } from "./key-values.ts";
@@ -29,6 +30,12 @@ export async function listStores(client: TargetClient): Promise<string[]> {
 export function displayName(store: string): string {
   const name = originalName(store);
   return name === null || /\p{C}/u.test(name) || NAME.test(name) ? store : name;
+}
+
+/** Returns the `--store` option for a printed command. A separate value that starts with a dash would be taken for an option. */
+export function storeOption(store: string): string {
+  const name = displayName(store);
+  return `--store${name.startsWith("-") ? "=" : " "}${shellQuote(name)}`;
 }
 
 const LISTED_STORES_MAX = 20;

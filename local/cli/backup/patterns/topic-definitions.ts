@@ -21,6 +21,7 @@ import {
   type PatternAdapter,
   putDefinition,
   ServiceFailed,
+  serializeSettings,
   validate,
 } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
@@ -62,6 +63,10 @@ export const createTopicsAdapter = (
     const parsed = lineSchema.safeParse(json);
     return parsed.success ? parsed.data : formatSchemaError(parsed.error);
   },
+  identifyFully: (line) => [
+    line.group === undefined ? line.topic : `${line.topic}/${line.group}`,
+    serializeSettings(line),
+  ],
   async check(line) {
     const { topic, group, definitionRevision: _, createdAt, ...rest } = line.entry;
     const body = group === undefined ? { ...rest, createdAt } : rest;

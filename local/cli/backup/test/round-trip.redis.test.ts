@@ -198,7 +198,9 @@ it("a restore skips an item that SQL has enlarged, but no other invalid line", a
   expect(await exportAll(backup)).toMatchObject({ isComplete: true });
   expect(`${output}`).toMatch(/at most 262144 bytes.*the item large will be skipped/);
   await items.delete("small");
-  await expect(importAll(backup)).rejects.toThrow(/^Skipped the item large: .*\nEverything else/);
+  await expect(importAll({ ...backup, isMerging: true })).rejects.toThrow(
+    /^Skipped the item large: .*\nEverything else/,
+  );
   expect(await items.get("small")).toBe(2);
 
   const copy = copyIn("foreign/foreign/cache-aside.jsonl");

@@ -21,6 +21,12 @@ const SOURCES = {
       .route("/", monitoring());`,
 };
 
+const REPLICATION_OBJECTS = {
+  QUORUM_KEEPER: { className: "QuorumKeeper", useSQLite: true },
+  RING_COORDINATOR: { className: "RingCoordinator", useSQLite: true },
+  SHARD_DIRECTORY: { className: "ShardDirectory", useSQLite: true },
+};
+
 /** The caller must call `dispose()`. */
 export async function startTarget(
   kind: keyof typeof SOURCES,
@@ -35,6 +41,7 @@ export async function startTarget(
       LIMIT_COUNTER: { className: "LimitCounter", useSQLite: true },
       METRICS_HUB: { className: "MetricsHub", useSQLite: true },
       SSTABLE_STORE: { className: "SstableStore", useSQLite: true },
+      ...(kind === "service" && REPLICATION_OBJECTS),
     },
   };
   return startMiniflare([worker], QUIET);
