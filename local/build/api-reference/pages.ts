@@ -68,8 +68,8 @@ const LOW_LEVEL_TYPES = new Set(
     .flatMap((names) => names.match(/\w+/g) ?? []),
 );
 
-/** The exports without an entry. The only member of `RequestApi` is shown as `kv.request`. */
-export const isOmitted = (name: string): boolean => name === "RequestApi";
+/** The exports without an entry: the parts of `Kv` that `patternsOf` returns. Their members are shown on `kv`. */
+export const isOmitted = (name: string): boolean => /^[A-Z]\w*Api$/.test(name);
 
 const sourceOf = ({ sources }: DeclarationReflection) => sources?.[0]?.fileName ?? "";
 const isValue = (entry: DeclarationReflection) => !entry.kindOf([Kind.Interface, Kind.TypeAlias]);
