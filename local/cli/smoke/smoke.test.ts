@@ -46,7 +46,7 @@ function smoke(...args: string[]): Promise<{ readonly code: unknown; readonly ou
 
 async function reportFor(probes: readonly Probe[]): Promise<string> {
   const { signal } = new AbortController();
-  const service = running.stack;
+  const service = addressOf(running.stack);
   const outcomes = await runProbes({ service, probes, name: RESOURCE_NAME, missing: [], signal });
   return formatReport({ facts: {}, outcomes, findings: null, secrets: [] });
 }
@@ -184,7 +184,7 @@ describe("npm run smoke", () => {
   it("does not pass if it has skipped every pattern", async ({ expect }) => {
     const probes = PROBES.filter(({ pattern }) => pattern === "leaderboard");
     const { signal } = new AbortController();
-    const run = { service: running.stack, probes, name: RESOURCE_NAME, signal };
+    const run = { service: addressOf(running.stack), probes, name: RESOURCE_NAME, signal };
     expect(hasPassed(await runProbes({ ...run, missing: ["Redis"] }))).toBe(false);
   });
 
@@ -242,7 +242,7 @@ describe("npm run smoke", () => {
     };
     const { signal } = new AbortController();
     const options = {
-      service: running.stack,
+      service: addressOf(running.stack),
       probes: [forgetful],
       name: "stale",
       missing: [],

@@ -16,7 +16,7 @@ export default {
       tie: "earliest",
     });
     try {
-      return Response.json(await arena.submit("ada", score, { idempotencyKey: undefined }));
+      return Response.json(await arena.submit("ada", score, { deadlineMs: undefined }));
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
       return new Response(error.code, { status: error.status });

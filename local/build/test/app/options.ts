@@ -1,6 +1,6 @@
 /**
  * @module
- * Checks that every optional option accepts `undefined`, which matters for apps with `exactOptionalPropertyTypes`.
+ * Checks that optional options accept `undefined`, which matters for apps with `exactOptionalPropertyTypes`.
  * Otherwise this file fails to compile, and the error names the option.
  */
 import type { Client, Operations } from "edge-kv-patterns/client";
@@ -43,10 +43,36 @@ type OptionsOf<Functions> = {
     : never;
 }[keyof Functions];
 
-/**
- * Also checks the options that callbacks such as `caller` return. `tenant` deliberately rejects `undefined`, so that
- * an unknown tenant never falls back to the shared one.
- */
+/** The options that select, guard or count reject `undefined`, which would widen a call or drop its condition. */
+type Guard =
+  | (
+      | "tenant"
+      | "space"
+      | "user"
+      | "apiKey"
+      | "address"
+      | "key"
+      | "ids"
+      | "prefix"
+      | "start"
+      | "end"
+      | "since"
+      | "window"
+      | "period"
+    )
+  | (
+      | "ifVersion"
+      | "ifAbsent"
+      | "held"
+      | "checks"
+      | "increments"
+      | "send"
+      | "idempotencyKey"
+      | "reservation"
+    )
+  | ("by" | "min" | "max" | "cost" | "maxPages");
+
+/** Also checks the options that callbacks such as `caller` return. */
 type Refusing<Given, HasCallbacks = true> = Given extends Foreign
   ? never
   : Given extends readonly (infer Item)[]
@@ -54,7 +80,7 @@ type Refusing<Given, HasCallbacks = true> = Given extends Foreign
     : Given extends object
       ? {
           [Name in keyof Given]-?:
-            | Exclude<RefusedName<Given, Name>, "tenant">
+            | Exclude<RefusedName<Given, Name>, Guard>
             | Refusing<Given[Name], HasCallbacks>
             | (HasCallbacks extends true ? Refusing<ResultOf<Given[Name]>, false> : never);
         }[keyof Given]
