@@ -30,8 +30,9 @@ import {
   type RingReportKind,
 } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { DEDUP_WINDOW_MS } from "../../shared/protocols/records/write-conditions.ts";
+import { type Failures, findFailures } from "../../shared/redis/explain-failure.ts";
 import { leaderEligibleAtMs } from "./failure-detector.ts";
-import { bootstrapRing, type CoordinatorDeps, endRing } from "./lifecycle.ts";
+import { bootstrapRing, type CoordinatorDeps, DELETING, endRing } from "./lifecycle.ts";
 import { remainingWork, runRound } from "./maintenance-round.ts";
 import {
   type Rejection,
@@ -51,7 +52,6 @@ import { createLedger } from "./ring-rows.ts";
 import { syncedNodes } from "./ring-state.ts";
 import { fenceAfterRollback } from "./rollback.ts";
 import type { PartitionRow, RoundDeps, Sweep } from "./round-context.ts";
-import { failureMessage } from "./round-context.ts";
 import { withMissedWrite } from "./sync-partitions.ts";
 import { withSweepScheduled } from "./tombstone-sweep.ts";
 
@@ -84,13 +84,23 @@ export class Coordinator {
   #nextRoundInMs: number | null = null;
   /** The revision of the rows for which the next round is planned. */
   #plannedRevision: number | null = null;
-  #pendingEndRing: Promise<void> | null = null;
+  /** Resolves when the latest round has ended. */
+  #roundEnded: Promise<unknown> = Promise.resolve();
+  #pendingBootstrap: Promise<StartResult> | null = null;
   #pendingRecovery: Promise<RecoveryResult | UnresponsiveNodes> | null = null;
 
   constructor(deps: CoordinatorDeps) {
     this.#deps = deps;
     this.#health = new NodeHealthMonitor(deps);
     if (recordAddresses(deps)) this.#nextRoundInMs = 0;
+    if (deps.rows.metadata.isUnwanted) this.#cancelWaitingBootstrap();
+  }
+
+  #cancelWaitingBootstrap(): void {
+    const { rows } = this.#deps;
+    rows.setMetadata({ isUnwanted: false });
+    if (rows.metadata.phase !== "clearing")
+      this.#cancelOperation("Cancelled, because it could not start. Request it again if you still need it.");
   }
 
   /** Whether a round is due immediately, even if the ring is not in use. */
@@ -100,10 +110,16 @@ export class Coordinator {
 
   /** Runs one round. Returns the milliseconds until the next round, or null if none is needed. */
   async round(): Promise<number | null> {
+    if (this.#pendingBootstrap !== null) return SUSPECT_PROBE_INTERVAL_MS;
+    const round = this.#round();
+    this.#roundEnded = Promise.allSettled([round]);
+    return await round;
+  }
+
+  async #round(): Promise<number | null> {
     const { rows, clock } = this.#deps;
     this.#nextRoundInMs = null;
     this.#plannedRevision = null;
-    if (rows.metadata.isUnwanted) await this.#endRing();
     if (rows.metadata.phase !== "ready") {
       this.#lastBootstrapAtMs = clock();
       if (await bootstrapRing(this.#deps)) {
@@ -115,10 +131,9 @@ export class Coordinator {
       return nextWakeupMs({ ...NO_WORK, stuckSinceMs }, clock());
     }
     const isInDoubt = await this.#health.probe();
-    if (this.#pendingEndRing === null) await reinstateNodes(this.#deps);
-    // The nodes are being asked to promise an epoch that ends the ring or reopens closed partitions. A higher epoch
-    // would invalidate those promises.
-    if (this.#pendingEndRing !== null || this.#pendingRecovery !== null)
+    await reinstateNodes(this.#deps);
+    // A higher epoch would invalidate the promises that a waiting bootstrap or a recovery collects.
+    if (this.#pendingBootstrap !== null || this.#pendingRecovery !== null)
       return SUSPECT_PROBE_INTERVAL_MS;
     const isBusy = await runRound(this.#roundDeps(isInDoubt ? 0 : ROUND_MS));
     this.#updateProgress();
@@ -155,7 +170,7 @@ export class Coordinator {
     return {
       nodes,
       sweepsAtMs,
-      isStuck: isStuck || isAnyReturning || rows.metadata.isUnwanted || this.#health.isInDoubt(),
+      isStuck: isStuck || isAnyReturning || this.#health.isInDoubt(),
     };
   }
 
@@ -218,15 +233,14 @@ export class Coordinator {
   async join(node: string): Promise<StartResult> {
     const { rows, nodes, configured } = this.#deps;
     const isConfigured = configured.some(({ id }) => id === node);
-    const isUnresponsive =
-      isConfigured && (await failureMessage(() => nodes.identity(node))) !== null;
-    const rejection = validateJoin(node, this.#ringMembers(isUnresponsive ? [node] : []));
+    const down = await findFailures(isConfigured ? [node] : [], () => nodes.identity(node));
+    const rejection = validateJoin(node, this.#ringMembers(down));
     if (rejection !== null) return rejection;
     return this.#startMembershipChange("join", node, join(rows.metadata.assignment, node));
   }
 
   leave(node: string): StartResult {
-    const rejection = validateLeave(node, this.#ringMembers(this.down()));
+    const rejection = validateLeave(node, this.#ringMembers(this.#health.failures()));
     if (rejection !== null) return rejection;
     return this.#startMembershipChange(
       "leave",
@@ -236,21 +250,32 @@ export class Coordinator {
   }
 
   /**
-   * Deletes all keys and creates a new ring, after a loss that cannot be repaired. If all nodes respond, the old ring
-   * has ended when this method returns, so later writes survive. Otherwise the old ring keeps serving until all nodes
-   * respond.
+   * Deletes all keys and creates a new ring, after a loss that cannot be repaired. When this method returns, either the
+   * old ring has ended, so later writes survive, or the request is rejected and has no later effect.
    */
-  async discard(): Promise<string> {
+  async bootstrap(): Promise<StartResult> {
+    // Concurrent requests share one attempt, because each attempt invalidates the promises of the previous one.
+    this.#pendingBootstrap ??= this.#bootstrap().finally(() => {
+      this.#pendingBootstrap = null;
+      this.#nextRoundInMs = 0;
+    });
+    return await this.#pendingBootstrap;
+  }
+
+  async #bootstrap(): Promise<StartResult> {
     const { rows, newId } = this.#deps;
-    this.#cancelOperation("Cancelled by a request to delete all keys.");
-    this.#nextRoundInMs = 0;
+    const last = rows.operations.last();
+    if (rows.metadata.phase === "clearing" && last?.state === "running")
+      return { kind: "begun", operation: last.id };
+    await this.#roundEnded;
     const id = newId();
-    const detail = "Deleting all keys.";
-    const operation = { id, kind: "bootstrap", node: null, moved: 0, total: PARTITIONS } as const;
-    rows.operations.save({ ...operation, state: "running", detail });
-    rows.setMetadata({ isUnwanted: true, stuckSinceMs: null });
-    if (rows.metadata.phase === "ready") await this.#endRing();
-    return id;
+    const rejection = await endRing(this.#deps, () => {
+      this.#cancelOperation("Cancelled by a request to delete all keys.");
+      const operation = { id, kind: "bootstrap", node: null, moved: 0, total: PARTITIONS } as const;
+      rows.operations.save({ ...operation, state: "running", detail: DELETING });
+      rows.setMetadata({ stuckSinceMs: null });
+    });
+    return rejection ?? { kind: "begun", operation: id };
   }
 
   /** Reopens closed partitions with the data that their nodes still have. Any other data is lost. */
@@ -265,22 +290,10 @@ export class Coordinator {
     this.#nextRoundInMs = 0;
     // The nodes have revealed that another coordinator has changed the ring, so the result is based on outdated rows.
     if (this.#deps.rows.metadata.phase !== "ready") return rejectNotStarted();
-    return result.kind === "silent" ? rejectRecovery(result.nodes) : result;
+    return result.kind === "silent" ? rejectRecovery(result.failures) : result;
   }
 
-  /**
-   * Ends the ring. Only one attempt runs at a time, because each attempt invalidates the promises of the previous one.
-   */
-  #endRing(): Promise<void> {
-    // Nodes are probed only while the ring is ready, so their states are stale in other phases.
-    const down = this.#deps.rows.metadata.phase === "ready" ? this.down() : [];
-    this.#pendingEndRing ??= endRing(this.#deps, down).finally(() => {
-      this.#pendingEndRing = null;
-    });
-    return this.#pendingEndRing;
-  }
-
-  #ringMembers(down: readonly string[]): RingMembers {
+  #ringMembers(down: Failures): RingMembers {
     const { rows, configured } = this.#deps;
     const last = rows.operations.last();
     return {
@@ -334,9 +347,9 @@ export class Coordinator {
   #updateProgress(): void {
     const { rows, clock } = this.#deps;
     const operation = rows.operations.last();
-    const { phase, isUnwanted, assignment } = rows.metadata;
-    if (operation?.state !== "running" || phase !== "ready" || isUnwanted) return;
-    const updated = withProgress(operation, rows.partitions, assignment);
+    const { phase, assignment } = rows.metadata;
+    if (operation?.state !== "running" || phase !== "ready") return;
+    const updated = withProgress(operation, rows.partitions, { assignment, down: this.#health.failures() });
     if (updated === operation) return;
     rows.operations.save(updated);
     if (updated.state !== "done") return;

@@ -16,6 +16,8 @@ import type {
   RingMaintenance,
 } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { PARTITIONS } from "../../shared/protocols/coordinator-ring/partition.ts";
+import { explainFailures, type Failures, findFailures } from "../../shared/redis/explain-failure.ts";
+import { findBootstrapObstacle } from "../bootstrap-obstacle.ts";
 import {
   type BootstrapPlan,
   type NodeStatuses,
@@ -23,6 +25,7 @@ import {
   newRow,
   planBootstrap,
 } from "./bootstrap.ts";
+import { type Rejection, rejection } from "./membership-changes.ts";
 import { prepareConfiguration } from "./prepare-configuration.ts";
 import type { RingRows } from "./ring-rows.ts";
 import { orNull } from "./round-context.ts";
@@ -47,31 +50,35 @@ const ALL_PARTITIONS = Array.from({ length: PARTITIONS }, (_, partition) => part
 /** Runs the next bootstrap step. Returns true once the ring is ready to serve. */
 export async function bootstrapRing(deps: CoordinatorDeps): Promise<boolean> {
   const { rows } = deps;
-  const statuses = await readStatuses(deps);
-  reportObstacle(deps, unresponsiveNodes(deps, statuses));
-  if (rows.metadata.phase === "clearing") await clearEndedRing(deps, statuses);
+  const found = await readStatuses(deps);
+  reportObstacle(deps, found.failures);
+  if (rows.metadata.phase === "clearing") await clearEndedRing(deps, found);
   else if (rows.metadata.phase === "founding") await createRing(deps);
-  else await recoverOrCreate(deps, statuses);
+  else await recoverOrCreate(deps, found);
   return rows.metadata.phase === "ready";
 }
 
-async function readStatuses({ nodes, configured }: CoordinatorDeps): Promise<NodeStatuses> {
-  const statuses = new Map<string, readonly (NodePartitionStatus | null)[]>();
-  const readStatus = async ({ id }: { readonly id: string }) => {
-    const nodeStatus = await orNull(() => nodes.partitionStatus(id, ALL_PARTITIONS));
-    if (nodeStatus !== null) statuses.set(id, nodeStatus);
-  };
-  await Promise.all(configured.map(readStatus));
-  return statuses;
+interface NodeSurvey {
+  readonly statuses: NodeStatuses;
+  /** The configured nodes that have no status. */
+  readonly failures: Failures;
 }
 
-async function recoverOrCreate(deps: CoordinatorDeps, statuses: NodeStatuses): Promise<void> {
+async function readStatuses(deps: CoordinatorDeps): Promise<NodeSurvey> {
+  const statuses = new Map<string, readonly (NodePartitionStatus | null)[]>();
+  const failures = await findFailures(idsOf(deps), async (node) => {
+    statuses.set(node, await deps.nodes.partitionStatus(node, ALL_PARTITIONS));
+  });
+  return { statuses, failures };
+}
+
+async function recoverOrCreate(deps: CoordinatorDeps, { statuses, failures }: NodeSurvey): Promise<void> {
   const { rows, configured, clock } = deps;
   const nodes = configured.map(({ id }) => id);
   const plan = planBootstrap(statuses, { nodes, partitions: ALL_PARTITIONS });
   switch (plan.kind) {
     case "waiting":
-      return log(deps, "waiting", describeWait(plan.silent));
+      return log(deps, "waiting", describeWait(failures));
     case "recover":
       return restoreRing(deps, plan);
     case "create": {
@@ -92,9 +99,9 @@ async function recoverOrCreate(deps: CoordinatorDeps, statuses: NodeStatuses): P
   }
 }
 
-function describeWait(unresponsive: readonly string[]): string {
-  return unresponsive.length > 0
-    ? `these nodes are not responding: ${unresponsive.join(", ")}`
+function describeWait(failures: Failures): string {
+  return failures.size > 0
+    ? explainFailures(failures)
     : "the data of some keys is missing on all nodes: restore a node from a backup, or delete all keys with POST /coordinator-ring/bootstrap";
 }
 
@@ -134,80 +141,69 @@ async function createRing(deps: CoordinatorDeps): Promise<void> {
     const promised = next.members.filter((node) => hasPromised(node, partition));
     rows.savePartition(newRow(partition, withPromises(next, promised)));
   }
-  // A new ring has no keys, which satisfies any pending request to delete them all.
-  rows.setMetadata({ phase: "ready", isUnwanted: false });
+  rows.setMetadata({ phase: "ready" });
   log(deps, "founded", `on ${[...new Set(assignment.flat())].sort().join(", ")}`);
 }
 
 /**
- * Ends the ring once every node has promised to reject the ring's epochs. Until then, nothing is deleted and the ring
- * keeps serving. A node that had not promised would resurrect its records. It also waits while there are too few voters
- * for a new ring.
- * @param down nodes that are known to be unavailable
+ * Asks every node to promise to reject the ring's epochs, and calls `onEnded` in the step that ends the ring. If one
+ * does not, it would resurrect its records, so the request is rejected and the ring keeps serving.
  */
-export async function endRing(deps: CoordinatorDeps, down: readonly string[]): Promise<void> {
-  const { rows, nodes, configured } = deps;
+export async function endRing(deps: CoordinatorDeps, onEnded: () => void): Promise<Rejection | null> {
+  const { rows, nodes } = deps;
   const { phase } = rows.metadata;
-  const unavailable = configured.map(({ id }) => id).filter((node) => down.includes(node));
-  if (unavailable.length > 0 || votersOf(deps).length < REPLICAS)
-    return reportObstacle(deps, unavailable);
-  const statuses = await readStatuses(deps);
-  const unresponsive = unresponsiveNodes(deps, statuses);
-  reportObstacle(deps, unresponsive);
-  if (unresponsive.length > 0) return;
+  const rejectFor = (failures: Failures) => {
+    const obstacle = findBootstrapObstacle(votersOf(deps).length, failures);
+    return obstacle === null ? null : rejection("would_lose_quorum", `${obstacle} Nothing was deleted.`);
+  };
+  // Unlike a status, this probe also fails on a node that rejects writes.
+  const unwritable = rejectFor(await findFailures(idsOf(deps), (node) => nodes.identity(node)));
+  if (unwritable !== null) return unwritable;
+  const { statuses, failures } = await readStatuses(deps);
+  if (failures.size > 0) return rejectFor(failures);
   const promised = [...statuses.values()].flat().map((nodeStatus) => nodeStatus?.promised ?? 0);
   const epoch = Math.max(rows.metadata.epoch, ...promised) + 1;
   rows.setMetadata({ epoch });
   // If a node does not promise, the ring continues with a higher epoch.
   for (const row of rows.partitions) rows.savePartition({ ...row, isFenced: true });
-  const requestPromises = async ([node, nodeStatus]: [
-    string,
-    readonly (NodePartitionStatus | null)[],
-  ]) => {
-    const partitions = nodeStatus.flatMap((known, partition) => {
+  let hasPromisedAll = true;
+  const unpromised = await findFailures([...statuses.keys()], async (node) => {
+    const partitions = (statuses.get(node) ?? []).flatMap((known, partition) => {
       const newest = known === null ? null : newestConfiguration(statuses, partition);
       return newest === null ? [] : [{ partition, configuration: { ...newest, epoch } }];
     });
     const replies = partitions.length === 0 ? [] : await nodes.promise(node, { partitions });
-    return replies.every(({ kind }) => kind === "promised");
-  };
-  const replies = await Promise.all(
-    [...statuses].map((entry) => orNull(() => requestPromises(entry))),
-  );
-  // A concurrent round may have moved the ring to a higher epoch.
-  const isRingUnchanged = rows.metadata.phase === phase && rows.metadata.epoch === epoch;
-  if (isRingUnchanged && replies.every((hasPromisedAll) => hasPromisedAll === true)) {
-    rows.setMetadata({ phase: "clearing", isUnwanted: false });
-  }
+    if (replies.some(({ kind }) => kind !== "promised")) hasPromisedAll = false;
+  });
+  if (unpromised.size > 0) return rejectFor(unpromised);
+  // A concurrent recovery may have moved the ring to a higher epoch.
+  if (!hasPromisedAll || rows.metadata.phase !== phase || rows.metadata.epoch !== epoch)
+    return rejection("operation_running", "The ring changed meanwhile. Nothing was deleted. Try again.");
+  rows.setMetadata({ phase: "clearing" });
+  onEnded();
+  return null;
 }
 
-const unresponsiveNodes = ({ configured }: CoordinatorDeps, statuses: NodeStatuses) =>
-  configured.map(({ id }) => id).filter((node) => !statuses.has(node));
+const idsOf = ({ configured }: CoordinatorDeps) => configured.map(({ id }) => id);
 
 const votersOf = ({ configured }: CoordinatorDeps) =>
   configured.filter(({ role }) => role === "voter").map(({ id }) => id);
 
+export const DELETING = "Deleting all keys.";
+
 /** Updates the `detail` of a running bootstrap with what it is waiting for now, if anything. */
-function reportObstacle(deps: CoordinatorDeps, unresponsive: readonly string[]): void {
+function reportObstacle(deps: CoordinatorDeps, failures: Failures): void {
   const { operations } = deps.rows;
   const operation = operations.last();
   if (operation?.state !== "running" || operation.kind !== "bootstrap") return;
-  const detail = describeBootstrap(votersOf(deps), unresponsive);
+  const detail = findBootstrapObstacle(votersOf(deps).length, failures) ?? DELETING;
   if (operation.detail !== detail) operations.save({ ...operation, detail });
 }
 
-function describeBootstrap(voters: readonly string[], unresponsive: readonly string[]): string {
-  if (voters.length < REPLICAS)
-    return "A new ring needs three voters in REDIS_NODES. Add an empty database for each missing one. All keys are deleted as soon as you do.";
-  if (unresponsive.length === 0) return "Deleting all keys.";
-  return `These nodes are not responding: ${unresponsive.join(", ")}. Start them, or give them new, empty databases in REDIS_NODES.`;
-}
-
 /** Deletes the data of a ring that has ended. The next ring begins when all nodes are empty. */
-async function clearEndedRing(deps: CoordinatorDeps, statuses: NodeStatuses): Promise<void> {
+async function clearEndedRing(deps: CoordinatorDeps, { statuses, failures }: NodeSurvey): Promise<void> {
   const { rows, nodes } = deps;
   if (rows.partitions.length > 0) rows.clearPartitions();
-  const unresponsive = unresponsiveNodes(deps, statuses);
   const clearNode = async ([node, nodeStatus]: [
     string,
     readonly (NodePartitionStatus | null)[],
@@ -222,7 +218,7 @@ async function clearEndedRing(deps: CoordinatorDeps, statuses: NodeStatuses): Pr
     return isClear;
   };
   const emptied = await Promise.all([...statuses].map(clearNode));
-  const isClear = unresponsive.length === 0 && emptied.every((isNodeEmpty) => isNodeEmpty);
+  const isClear = failures.size === 0 && emptied.every((isNodeEmpty) => isNodeEmpty);
   if (isClear) rows.setMetadata({ phase: "new" });
 }
 

@@ -4,6 +4,7 @@
  */
 import { type Assignment, REPLICAS } from "../../shared/protocols/coordinator-ring/assignment.ts";
 import { isStable } from "../../shared/protocols/coordinator-ring/configuration.ts";
+import { explainFailures, type Failures } from "../../shared/redis/explain-failure.ts";
 import type { PartitionRow } from "./round-context.ts";
 
 export interface Operation {
@@ -43,7 +44,7 @@ export interface RingMembers {
   /** All nodes in `REDIS_NODES`. */
   readonly configured: readonly string[];
   readonly members: readonly string[];
-  readonly down: readonly string[];
+  readonly down: Failures;
 }
 
 export function validateJoin(node: string, ring: RingMembers): Rejection | null {
@@ -58,8 +59,8 @@ export function validateJoin(node: string, ring: RingMembers): Rejection | null 
       "already_member",
       `${node} is already in the ring, so there is no need to add it.`,
     );
-  if (down.includes(node)) {
-    const detail = `${node} is not responding, so no data can be copied to it. Start it first.`;
+  if (down.has(node)) {
+    const detail = `${explainFailures(down)} No data can be copied to it until you fix that.`;
     return rejection("would_lose_quorum", detail);
   }
   return rejectWhileRunning(ring, { kind: "leave", node });
@@ -77,9 +78,9 @@ export function validateLeave(node: string, ring: RingMembers): Rejection | null
     const detail = `The ring needs ${REPLICAS} nodes, and only ${remaining.length} would be left. Add another node first: POST /coordinator-ring/nodes.`;
     return rejection("would_lose_quorum", detail);
   }
-  const unresponsive = remaining.filter((member) => down.includes(member));
-  if (unresponsive.length > 0) {
-    const detail = `These nodes are not responding: ${unresponsive.join(", ")}. Removing ${node} would leave some keys with a single working replica. Start those nodes first, or remove them instead.`;
+  const failing = new Map([...down].filter(([member]) => remaining.includes(member)));
+  if (failing.size > 0) {
+    const detail = `${explainFailures(failing)} Removing ${node} would leave some keys with a single working replica. Fix those nodes first, or remove them instead.`;
     return rejection("would_lose_quorum", detail);
   }
   return rejectWhileRunning(ring, { kind: "join", node });
@@ -101,17 +102,17 @@ function rejectWhileRunning(
   return rejection("operation_running", detail);
 }
 
-/** Rejects a recovery because the unresponsive nodes may have data that no other node has. */
-export function rejectRecovery(unresponsive: readonly string[]): Rejection {
-  const detail = `These nodes are not responding: ${unresponsive.join(", ")}. Start them, give them an empty database, or remove them from REDIS_NODES.`;
+/** Rejects a recovery because the failing nodes may have data that no other node has. */
+export function rejectRecovery(failures: Failures): Rejection {
+  const detail = `${explainFailures(failures)} Fix those nodes, give them an empty database, or remove them from REDIS_NODES.`;
   return rejection("would_lose_quorum", detail);
 }
 
-/** Returns the running operation with its progress updated. */
+/** Returns the running operation with its progress updated, and with the nodes that it may be waiting for. */
 export function withProgress(
   operation: Operation,
   partitions: readonly PartitionRow[],
-  assignment: Assignment,
+  { assignment, down }: { readonly assignment: Assignment; readonly down: Failures },
 ): Operation {
   const isDone = ({ partition, current }: PartitionRow) => {
     const targetMembers = assignment[partition] ?? [];
@@ -121,14 +122,14 @@ export function withProgress(
   if (remaining === 0)
     return { ...operation, moved: operation.total, state: "done", detail: "Done." };
   const moved = Math.max(0, operation.total - remaining);
-  if (moved === operation.moved) return operation;
-  return { ...operation, moved, detail: `Partitions still to copy: ${remaining}.` };
+  const detail = `Partitions still to copy: ${remaining}. ${explainFailures(down)}`.trimEnd();
+  return detail === operation.detail ? operation : { ...operation, moved, detail };
 }
 
 export function rejectNotStarted(): Rejection {
   return rejection("not_started", "The ring is being created. Try again in a moment.");
 }
 
-function rejection(code: RejectionCode, detail: string): Rejection {
+export function rejection(code: RejectionCode, detail: string): Rejection {
   return { kind: "refused", code, detail };
 }

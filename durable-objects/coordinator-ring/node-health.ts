@@ -3,26 +3,32 @@
  * Probes the nodes for liveness and data loss, and stores the results.
  */
 
+import { UpstreamError } from "../../shared/kernel/errors.ts";
 import {
   minEpochOf,
   nodesOf,
   QUORUM,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { isFull } from "../../shared/redis/even-if-full.ts";
+import { type Failures, orFailure } from "../../shared/redis/explain-failure.ts";
 import { applyProbe, nodeTimeoutMs } from "./failure-detector.ts";
 import type { CoordinatorDeps } from "./lifecycle.ts";
 import { inspectNode } from "./maintenance-round.ts";
 import { createLedger } from "./ring-rows.ts";
-import { failureMessage, orNull } from "./round-context.ts";
+import { orNull } from "./round-context.ts";
 
 /** A round probes the nodes if the last probe is at least this old. */
 export const PROBE_INTERVAL_MS = 1_000;
+
+/** Stands in for the error of a node that is stored as down, and has not failed a probe since the object woke. */
+const NOT_PROBED = /* @__PURE__ */ new UpstreamError({ dependency: "redis", fault: "unreachable", outcome: "not_applied" });
 
 type HealthDeps = Pick<CoordinatorDeps, "rows" | "nodes" | "clock" | "expectedMs">;
 
 export class NodeHealthMonitor {
   readonly #deps: HealthDeps;
-  readonly #fullNodes = new Set<string>();
+  /** Why each node failed its last probe. */
+  readonly #errors = new Map<string, UpstreamError>();
   #probedAtMs = 0;
   #epochsCheckedAtMs = 0;
   #pendingProbe: Promise<boolean> | null = null;
@@ -45,9 +51,14 @@ export class NodeHealthMonitor {
     return this.#monitoredNodes().filter((node) => this.#deps.rows.node(node).state === "down");
   }
 
+  /** Returns the nodes that are down, with their errors. */
+  failures(): Failures {
+    return new Map(this.down().map((node) => [node, this.#errors.get(node) ?? NOT_PROBED]));
+  }
+
   /** Whether the node failed its last probe only because it is full. A full node can still delete data. */
   isFull(node: string): boolean {
-    return this.#fullNodes.has(node);
+    return isFull(this.#errors.get(node));
   }
 
   /**
@@ -99,7 +110,10 @@ export class NodeHealthMonitor {
     const timeoutMs = this.timeoutMs();
     const probeResults = await Promise.all(
       this.#monitoredNodes().map(async (node) => {
-        const fault = await failureMessage(() => this.#checkIdentity(node));
+        const error = await orFailure(() => this.#checkIdentity(node));
+        if (error instanceof UpstreamError) this.#errors.set(node, error);
+        else this.#errors.delete(node);
+        const fault = this.#errors.get(node)?.message ?? null;
         return { node, fault, hasResponded: fault === null, endedAtMs: clock() };
       }),
     );
@@ -148,11 +162,7 @@ export class NodeHealthMonitor {
   /** Reads the node's identity. If it has changed, the node may have lost its data. */
   async #checkIdentity(node: string): Promise<void> {
     const { rows, nodes, clock } = this.#deps;
-    this.#fullNodes.delete(node);
-    const identity = await nodes.identity(node).catch((error: unknown) => {
-      if (isFull(error)) this.#fullNodes.add(node);
-      throw error;
-    });
+    const identity = await nodes.identity(node);
     const text = identity === null ? "none" : `${identity.nonce} ${identity.createdAt}`;
     if (rows.node(node).identity === text) return;
     await inspectNode({ ledger: createLedger(rows, clock), nodes }, node);

@@ -14,12 +14,12 @@ import {
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts";
 import type { NodePartitionStatus } from "../../shared/protocols/coordinator-ring/node-interface.ts";
+import { type Failures, findFailures } from "../../shared/redis/explain-failure.ts";
 import { newRow } from "./bootstrap.ts";
 import { inspectNode } from "./maintenance-round.ts";
 import { type Change, prepareConfiguration } from "./prepare-configuration.ts";
 import { isLost } from "./ring-state.ts";
 import type { PartitionRow, RoundDeps } from "./round-context.ts";
-import { failureMessage, orNull } from "./round-context.ts";
 
 export interface RecoveryResult {
   readonly kind: "recovered";
@@ -29,10 +29,10 @@ export interface RecoveryResult {
   readonly lost: number;
 }
 
-/** These nodes did not respond, and may have data that no other node has. Nothing was changed. */
+/** These nodes have failed, and may have data that no other node has. Nothing was changed. */
 export interface UnresponsiveNodes {
   readonly kind: "silent";
-  readonly nodes: readonly string[];
+  readonly failures: Failures;
 }
 
 type Deps = Pick<RoundDeps, "ledger" | "nodes" | "newId" | "targetFor">;
@@ -49,19 +49,17 @@ export async function recover(
 ): Promise<RecoveryResult | UnresponsiveNodes> {
   const { ledger } = deps;
   // The rows show only what calls have run into, and there may have been no call since a restore.
-  const faults = await Promise.all(
-    configured.map((node) => failureMessage(() => inspectNode(deps, node))),
-  );
-  const inspected = configured.filter((_, at) => faults[at] === null);
+  const uninspected = await findFailures(configured, (node) => inspectNode(deps, node));
+  const inspected = configured.filter((node) => !uninspected.has(node));
   const listLost = () => ledger.rows().filter((row) => isLostAmong(row, inspected));
   const lost = listLost();
   if (lost.length === 0) return { kind: "recovered", recovered: 0, lost: 0 };
   const involved = new Set(lost.flatMap(({ current }) => nodesOf(current)));
   const names = configured.filter((node) => involved.has(node));
-  const statuses = await readStatuses(deps, names, lost);
+  const { statuses, unread } = await readStatuses(deps, names, lost);
   // Unless every node has been inspected, a partition may look lost although it is intact.
-  const unresponsive = names.filter((node) => !inspected.includes(node) || !statuses.has(node));
-  if (unresponsive.length > 0) return { kind: "silent", nodes: unresponsive };
+  const failures = new Map([...uninspected, ...unread].filter(([node]) => involved.has(node)));
+  if (failures.size > 0) return { kind: "silent", failures };
   const epoch = ledger.nextEpoch();
   const changes = lost.flatMap((row) => planChange(deps, row, { statuses, epoch }));
   for (const { partition } of changes) {
@@ -86,20 +84,18 @@ async function readStatuses(
   { nodes }: Deps,
   names: readonly string[],
   lost: readonly PartitionRow[],
-): Promise<NodeStatuses> {
+): Promise<{ readonly statuses: NodeStatuses; readonly unread: Failures }> {
   const partitions = lost.map(({ partition }) => partition);
   const statuses = new Map<string, ReadonlyMap<number, NodePartitionStatus>>();
   const readStatus = async (node: string) => {
-    const reported = await orNull(() => nodes.partitionStatus(node, partitions));
-    if (reported === null) return;
+    const reported = await nodes.partitionStatus(node, partitions);
     const statusEntries = partitions.flatMap((partition, at) => {
       const status = reported[at] ?? null;
       return status === null ? [] : [[partition, status] as const];
     });
     statuses.set(node, new Map(statusEntries));
   };
-  await Promise.all(names.map(readStatus));
-  return statuses;
+  return { statuses, unread: await findFailures(names, readStatus) };
 }
 
 /** Plans the change that reopens a partition. Returns an empty list if no node has any of its data. */

@@ -185,11 +185,12 @@ export class RingCoordinator<Env extends WorkerEnv = WorkerEnv> extends DurableO
     return result;
   }
 
-  async discard(): Promise<string> {
-    // If the object crashes while it waits for the nodes, the alarm resumes the work.
+  async bootstrap(): Promise<StartResult> {
+    // If the object crashes after some nodes have promised, the alarm lets the old ring continue.
     const alarm = setAlarm(this.ctx.storage, clock());
-    const [operation] = await Promise.all([this.#coordinator.discard(), alarm]);
-    return operation;
+    const [result] = await Promise.all([this.#coordinator.bootstrap(), alarm]);
+    await this.#scheduleRound();
+    return result;
   }
 
   /** Reopens partitions that have lost their data on two nodes, with the data that the nodes still have. */

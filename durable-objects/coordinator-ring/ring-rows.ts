@@ -33,7 +33,7 @@ export interface RingMetadata {
    * its data is being deleted.
    */
   readonly phase: "new" | "founding" | "clearing" | "ready";
-  /** An operator has requested that all keys be deleted, which happens as soon as all nodes respond. */
+  /** Stored data can have a request to delete all keys that was waiting for a node. It is cancelled, and never set. */
   readonly isUnwanted: boolean;
   /** When the coordinator's work became blocked. Missing or null if it is not blocked. */
   readonly stuckSinceMs?: number | null;

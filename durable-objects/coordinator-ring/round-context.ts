@@ -6,6 +6,7 @@
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Configuration } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import type { RingMaintenance } from "../../shared/protocols/coordinator-ring/node-interface.ts";
+import { orFailure } from "../../shared/redis/explain-failure.ts";
 import type { PartitionState, Reason, Target } from "./partition-plan.ts";
 
 export interface PartitionRow extends PartitionState {
@@ -105,21 +106,6 @@ export interface RoundDeps extends CopyDeps {
  * is a bug and is rethrown.
  */
 export async function orNull<Result>(call: () => Promise<Result>): Promise<Result | null> {
-  try {
-    return await call();
-  } catch (error) {
-    if (!(error instanceof UpstreamError)) throw error;
-    return null;
-  }
-}
-
-/** Returns the error message of a failed call to a node, or null if the call succeeds. */
-export async function failureMessage(call: () => Promise<unknown>): Promise<string | null> {
-  try {
-    await call();
-    return null;
-  } catch (error) {
-    if (!(error instanceof UpstreamError)) throw error;
-    return error.message;
-  }
+  const result = await orFailure(call);
+  return result instanceof UpstreamError ? null : result;
 }

@@ -18,6 +18,7 @@
  * Long because the steps of a round share their state, and their order is part of the protocol.
  */
 import { proportionalDelayMs } from "../../shared/kernel/backoff.ts";
+import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { maxBallot, newBallot } from "../../shared/protocols/quorum-consistency/ballot.ts";
 import {
   COLLECTION_DELAY_MS,
@@ -44,6 +45,8 @@ import {
   replayHints,
 } from "../../shared/protocols/quorum-consistency/repair.ts";
 import { isOutOfSubrequests } from "../../shared/protocols/quorum-consistency/round-failure.ts";
+import { explainFailures, type Failures, orFailure } from "../../shared/redis/explain-failure.ts";
+import { findBootstrapObstacle } from "../bootstrap-obstacle.ts";
 import type { MaintenanceMetadata, MaintenanceRows, Operation } from "./maintenance-rows.ts";
 
 type MaintainedNode = Node & Pick<RedisNode, "probe" | "resign" | "discard">;
@@ -69,10 +72,16 @@ export interface RoundResult {
 /** What a Worker observed: a node has missed a record, has lost its data, or is back after an outage. */
 export type NodeEvent = "missed" | "empty" | "back";
 
+export type BootstrapStart =
+  | { readonly kind: "begun"; readonly operation: string }
+  | { readonly kind: "refused"; readonly detail: string };
+
 const CONTINUE_IMMEDIATELY: RoundResult = { inMs: 0, isBlocked: false };
 const BLOCKED: RoundResult = { inMs: 500, isBlocked: true };
 const TOO_FEW_VOTERS =
   "The quorum needs three voters in REDIS_NODES. Add an empty database for each missing one.";
+const BOOTSTRAP_CANCELLED =
+  "Cancelled, because two nodes still serve keys: they could not be stopped, or were restored. Request it again if you still need it.";
 /** The longest pause while a node stays unavailable. Each round costs a request to each node. */
 const BACKOFF_MS_MAX = 3_600_000;
 /** The longest pause while a Worker or an operator is waiting for the keeper, however long it has been blocked. */
@@ -97,12 +106,47 @@ export class NodeMaintenance {
   #clearProgress: { readonly node: string; stripe: number } | null = null;
   /** The probes that health checks share. */
   #lossCheck: { readonly atMs: number; readonly probes: Promise<VoterProbes> } | null = null;
+  /** Why the awaited nodes failed in the last round of this instance. */
+  #failures: Failures = new Map();
+  /** Resolves when the latest round or request for a bootstrap has ended. */
+  #turnEnded: Promise<unknown> = Promise.resolve();
 
   constructor(deps: KeeperDeps) {
     this.#deps = deps;
   }
 
-  begin(kind: Operation["kind"], node: string): string {
+  begin(kind: "replay" | "repair", node: string): string {
+    return this.#addOperation(kind, node);
+  }
+
+  /**
+   * Starts deleting all keys, or refuses if a node is unavailable. Once it has started, the nodes have lost their
+   * votes, so no write is acknowledged that would be deleted.
+   */
+  beginBootstrap(): Promise<BootstrapStart> {
+    return this.#inTurn(async () => {
+      const { voters } = this.#deps.quorum();
+      const { failures } = await probeVoters(voters);
+      const obstacle = findBootstrapObstacle(voters.length, failures);
+      if (obstacle !== null) return { kind: "refused", detail: `${obstacle} Nothing was deleted.` };
+      const operation = this.#runningBootstrap()?.id ?? this.#addOperation("bootstrap", "");
+      // If a majority keeps its votes, the next round cancels the operation.
+      await Promise.all(voters.map((node) => orFailure(() => node.resign())));
+      return { kind: "begun", operation };
+    });
+  }
+
+  #runningBootstrap(): Operation | undefined {
+    return this.#deps.rows.operations.running().find(({ kind }) => kind === "bootstrap");
+  }
+
+  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#turnEnded.then(work);
+    this.#turnEnded = Promise.allSettled([result]);
+    return result;
+  }
+
+  #addOperation(kind: Operation["kind"], node: string): string {
     const id = this.#deps.newId();
     const total = kind === "replay" ? 0 : STRIPES;
     this.#deps.rows.operations.save({
@@ -125,13 +169,13 @@ export class NodeMaintenance {
     if (operation?.state !== "running") return operation;
     if (this.#deps.quorum().voters.length < VOTERS) return { ...operation, detail: TOO_FEW_VOTERS };
     if (awaited.length === 0) return operation;
-    return { ...operation, detail: `Waiting for ${awaited.join(" and ")} to respond.` };
+    return { ...operation, detail: `Waiting for ${awaited.join(" and ")}. ${explainFailures(this.#failures)}`.trimEnd() };
   }
 
   /** Runs the maintenance steps that are due. */
   async round(): Promise<RoundResult> {
     try {
-      return await this.#round();
+      return await this.#inTurn(() => this.#round());
     } catch (error) {
       if (!isOutOfSubrequests(error)) throw error;
       return CONTINUE_IMMEDIATELY;
@@ -143,18 +187,23 @@ export class NodeMaintenance {
     const quorum = this.#deps.quorum();
     // REDIS_NODES is misconfigured. An operation without nodes would appear to succeed.
     if (quorum.voters.length < VOTERS) return BLOCKED;
-    const { voterStates, awaited, lostNodes } = await probeVoters(quorum.voters);
+    const { voterStates, awaited, lostNodes, failures } = await probeVoters(quorum.voters);
+    this.#failures = failures;
     if (awaited.join() !== rows.metadata.awaited.join()) rows.update({ awaited });
-    const bootstrap = rows.operations.running().find(({ kind }) => kind === "bootstrap");
-    // Do not delete all keys while a node is unavailable: the others would lose their data, and could not be
-    // bootstrapped again.
+    const voting = quorum.voters.filter((_, at) => voterStates[at] === "voting");
+    const bootstrap = this.#runningBootstrap();
     if (bootstrap !== undefined) {
+      // A majority may have acknowledged writes since the request, which nobody has asked to delete.
+      if (voting.length >= MAJORITY) {
+        rows.operations.save({ ...bootstrap, state: "failed", detail: BOOTSTRAP_CANCELLED });
+        return CONTINUE_IMMEDIATELY;
+      }
+      // A node that is unavailable would come back with its records.
       if (awaited.length > 0) return BLOCKED;
       // A node that is voting at this point may have been restored from a backup, so the deletion starts over.
-      const moved = voterStates.includes("voting") ? 0 : bootstrap.moved;
+      const moved = voting.length > 0 ? 0 : bootstrap.moved;
       return await this.#deleteAllRecords(quorum, { ...bootstrap, moved, total: STRIPES });
     }
-    const voting = quorum.voters.filter((_, at) => voterStates[at] === "voting");
     const empty = quorum.voters.filter((_, at) => voterStates[at] === "empty");
     if (voting.length > 0 && !rows.metadata.isFounded && rows.metadata.founding === null) {
       rows.update({ isFounded: true });
@@ -412,7 +461,7 @@ export class NodeMaintenance {
     const { clock } = quorum.attempts;
     const deadlineMs = clock() + ROUND_BUDGET_MS;
     rows.operations.save(operation);
-    // Revoke all votes first: two nodes that still vote would acknowledge writes that are about to be deleted.
+    // A node that kept its vote would serve the records that are not deleted yet.
     for (const node of quorum.voters) await node.resign();
     for (let stripe = operation.moved; stripe < STRIPES; stripe += 1) {
       if (stripe > operation.moved && clock() >= deadlineMs) return CONTINUE_IMMEDIATELY;
@@ -439,12 +488,18 @@ export class NodeMaintenance {
 interface VoterProbes extends Pick<MaintenanceMetadata, "awaited" | "lostNodes"> {
   /** Null for a node that does not respond. */
   readonly voterStates: readonly (VotingStatus["kind"] | null)[];
+  readonly failures: Failures;
 }
 
 async function probeVoters(voters: readonly MaintainedNode[]): Promise<VoterProbes> {
-  const probes = await Promise.all(
-    voters.map(async (node) => ({ id: node.id, probed: await node.probe().catch(() => null) })),
-  );
+  const failures = new Map<string, UpstreamError>();
+  const results = await Promise.all(voters.map((node) => orFailure(() => node.probe())));
+  const probes = voters.map(({ id }, at) => {
+    const result = results[at] ?? null;
+    if (!(result instanceof UpstreamError)) return { id, probed: result };
+    failures.set(id, result);
+    return { id, probed: null };
+  });
   const epochs = probes.map(({ probed }) => (probed?.kind === "voting" ? probed.epoch : ""));
   const latest = epochs.reduce(maxBallot, "");
   const voterStates = probes.map(({ id, probed }) => {
@@ -454,6 +509,5 @@ async function probeVoters(voters: readonly MaintainedNode[]): Promise<VoterProb
   const emptyCount = voterStates.filter((state) => state === "empty").length;
   // Beside a node with the data of other voters, the empty nodes are new in REDIS_NODES, and have lost nothing.
   const isLost = emptyCount > VOTERS - MAJORITY && !voterStates.includes("foreign");
-  const awaited = probes.flatMap(({ id, probed }) => (probed === null ? [id] : []));
-  return { voterStates, awaited, lostNodes: isLost ? emptyCount : 0 };
+  return { voterStates, failures, awaited: [...failures.keys()], lostNodes: isLost ? emptyCount : 0 };
 }

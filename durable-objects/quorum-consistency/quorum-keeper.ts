@@ -22,6 +22,7 @@ import { objectStores } from "../redis-stores.ts";
 import { setAlarm, wakeBy } from "../set-alarm.ts";
 import { MaintenanceRows, type Operation } from "./maintenance-rows.ts";
 import {
+  type BootstrapStart,
   type NodeEvent,
   NodeMaintenance,
   RECHECK_MS,
@@ -110,7 +111,15 @@ export class QuorumKeeper<Env extends WorkerEnv = WorkerEnv> extends DurableObje
     await this.#scheduleRound(this.#maintenance.delayAfterMs(event));
   }
 
-  async begin(kind: Operation["kind"], node: string): Promise<string> {
+  async bootstrap(): Promise<BootstrapStart> {
+    // If the object crashes after the nodes have lost their votes, the alarm resumes the work.
+    await this.#scheduleRound(WATCHDOG_MS);
+    const start = await this.#maintenance.beginBootstrap();
+    if (start.kind === "begun") await this.#scheduleRound(0);
+    return start;
+  }
+
+  async startRepair(kind: "replay" | "repair", node: string): Promise<string> {
     const id = this.#maintenance.begin(kind, node);
     await this.#scheduleRound(0);
     return id;

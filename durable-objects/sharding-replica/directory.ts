@@ -11,6 +11,7 @@ import { shardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import { locateSlot, type ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import type { ShardStore } from "../../shared/protocols/sharding-replica/shard-state.ts";
 import { isFull } from "../../shared/redis/even-if-full.ts";
+import { explainFailure } from "../../shared/redis/explain-failure.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import type { Sql } from "../sql.ts";
 import { acceptLoss, addShard, type BootstrapDeps, bootstrap } from "./bootstrap.ts";
@@ -201,10 +202,10 @@ export class Directory {
   }
 
   /**
-   * Promotes the most advanced replica of a shard to its primary. A running migration waits until the promotion has
-   * finished.
+   * Promotes the replica with the newest data to the shard's primary. A running migration waits until the promotion
+   * has finished.
    */
-  async failOver(shard: string): Promise<FailoverReply> {
+  async promote(shard: string, { acceptLoss = false } = {}): Promise<FailoverReply> {
     const reply = await this.map();
     if (reply.kind === "data_lost") return reply;
     return await this.#serialized(async () => {
@@ -213,7 +214,7 @@ export class Directory {
       if (row === undefined || configured === undefined) return { kind: "unknown_shard" };
       const { replicas } = resolveDatabases(this.#deps, row);
       const candidates = configured.replicas.filter(({ database }) => replicas.includes(database));
-      return await promote(this.#promotionContext(), row, candidates);
+      return await promote(this.#promotionContext(), { row, replicas: candidates, acceptLoss });
     });
   }
 
@@ -324,7 +325,7 @@ export class Directory {
         // A full database does not necessarily stall the migration, because a call that frees space is retried.
         if (isFull(error)) this.#fullDatabases.add(database);
         else if (error !== null) {
-          const text = `The Redis database ${database} is failing (${error.fault}). Check that it is running and reachable.`;
+          const text = `The Redis database ${database} ${explainFailure(error)}. The migration continues once that is fixed.`;
           this.#stallReasons.set(database, text);
         } else if (isWrite || !this.#fullDatabases.has(database)) {
           this.#fullDatabases.delete(database);

@@ -3,105 +3,181 @@
  * Promotes a replica to the primary of its shard, at an operator's request.
  *
  * Replication is asynchronous: the last acknowledged writes of the old primary may not have reached any replica.
- * Promotion is therefore never automatic, and the result reports how much may be lost. A promotion that stops halfway
- * can leave the shard without a primary until the old one responds, or until another promotion succeeds.
+ * Promotion is therefore never automatic, and one that may lose writes needs the operator's consent. A promotion that
+ * stops halfway can leave the shard without a primary until the old one responds, or until another promotion succeeds.
  *
  * Invariants:
  *
  * 1. Once the new primary serves requests, the old one acknowledges no write. It is fenced; if it does not respond, the
  *    promotion waits until no Worker has a map that names it.
- * 2. If the old primary responds, nothing is lost: the replica must have received the fence, and therefore everything
- *    before it.
+ * 2. Without consent, nothing is lost: the replica must have received the fence, and therefore everything before it.
+ *    If the old primary can be read but not fenced, the replica must have all its changes.
  * 3. A running migration continues afterwards. Slots that were in the middle of a cutover get an owner first.
  */
 import type { StoreShard } from "../../shared/config/databases.ts";
-import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
+import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Sleep } from "../../shared/kernel/time.ts";
-import { timeOfSequence } from "../../shared/protocols/sharding-replica/sequence.ts";
 import {
   MAP_TTL_MS,
   WRITE_ATTEMPT_MS_MAX,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
-import {
-  readShardState,
-  type ShardState,
-  type ShardStore,
-} from "../../shared/protocols/sharding-replica/shard-state.ts";
+import type { ShardState, ShardStore } from "../../shared/protocols/sharding-replica/shard-state.ts";
 import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts";
+import { explainFailure } from "../../shared/redis/explain-failure.ts";
 import { restoreSourceOwnership, revokeImport } from "./cutover.ts";
-import { type MoveContext, restartMoves, whereIntact } from "./move-slots.ts";
+import { restartMoves, whereIntact } from "./move-slots.ts";
+import { type Candidate, type CandidateContext, findCandidates, hasEverything, isIntact, msSinceNewestChange, type OldPrimary, orNull, readOldPrimary, settle } from "./promotion-candidates.ts";
 import { ALL_MARK_STATES, mark, type NewMark } from "./redis/migration-scripts.ts";
 import { isInCutover, type ShardRow } from "./rows.ts";
 
-export interface PromotionContext extends MoveContext {
+export interface PromotionContext extends CandidateContext {
   readonly sleep: Sleep;
-  readonly storeAt: (database: string, shard: string) => ShardStore;
   readonly addressOf: (database: string) => string;
 }
 
+interface LossBound {
+  /** Null if the old primary has failed, in which case the lost writes cannot be counted. */
+  readonly writes: number | null;
+  /** Only writes that were acknowledged in the last `sinceMs` milliseconds can be lost. */
+  readonly sinceMs: number;
+  /** Number of slots that had just moved to the shard but had not reached the replica. They are lost entirely. */
+  readonly slots: number;
+}
+
 export type Promotion =
-  | {
-      readonly kind: "promoted";
-      /** The id of the promoted replica. */
-      readonly replica: string;
-      readonly lostAtMost: {
-        /** Null if the old primary does not respond, in which case the lost writes cannot be counted. */
-        readonly writes: number | null;
-        /** Only writes that were acknowledged in the last `sinceMs` milliseconds can be lost. */
-        readonly sinceMs: number;
-        /** Number of slots that had just moved to the shard but had not reached the replica. They are lost entirely. */
-        readonly slots: number;
-      };
-    }
+  | { readonly kind: "promoted"; readonly replica: string; readonly lostAtMost: LossBound }
   /**
    * No replica qualifies. A candidate must respond, have the shard's data, accept writes and, if the old primary
-   * responds, have caught up with it.
+   * works, have caught up with it.
    */
-  | { readonly kind: "no_candidate" };
+  | { readonly kind: "no_candidate" }
+  | RiskOfLoss;
+
+/** The best replica may lack acknowledged writes, and the operator has not accepted that. */
+export interface RiskOfLoss extends Omit<LossBound, "writes"> {
+  readonly kind: "may_lose_writes";
+  readonly replica: string;
+  /** Why the old primary cannot hand over, as `explainFailure` puts it. Null if it has lost data. */
+  readonly failure: string | null;
+}
 
 /** How long a replica may take to catch up with a responsive old primary. */
 const CATCH_UP_MS_MAX = 2_000;
 /** The delay doubles after each poll. Running out of subrequests would leave the old primary fenced. */
 const FIRST_POLL_DELAY_MS = 20;
 
-interface Candidate {
-  readonly id: string;
-  readonly database: string;
-  readonly state: ShardState;
+const NO_CANDIDATE = { kind: "no_candidate" } as const;
+
+type Fence =
+  | { readonly kind: "fenced"; readonly epoch: number }
+  /** The primary has lost some slots, whose requests it rejects anyway. The others are fenced. */
+  | { readonly kind: "lost_data" }
+  | { readonly kind: "failed"; readonly error: UpstreamError };
+
+interface PromotionRequest {
+  readonly row: ShardRow;
+  readonly replicas: StoreShard["replicas"];
+  readonly acceptLoss: boolean;
+}
+
+/** The state of a shard's databases. The candidates are sorted, and there may be none. */
+interface Survey {
+  readonly primary: OldPrimary;
+  readonly candidates: readonly Candidate[];
 }
 
 export async function promote(
   context: PromotionContext,
-  row: ShardRow,
-  replicas: StoreShard["replicas"],
+  request: PromotionRequest,
 ): Promise<Promotion> {
-  const { rows, clock } = context;
-  const candidates = await findCandidates(context, row.id, replicas);
-  if (candidates.length === 0) return await resumeOldPrimary(context, row);
+  const { row, acceptLoss } = request;
+  const { primary, candidates } = await survey(context, request);
+  const [best] = candidates;
+  if (best === undefined) {
+    if (isIntact(primary) && isPaused(context, row, primary)) await resumeOldPrimary(context, row);
+    return NO_CANDIDATE;
+  }
+  if (!isIntact(primary) && !acceptLoss) return riskOfLoss(context, row, best, primary);
+  // A second timeout would not fit into the caller's deadline.
+  const fence: Fence =
+    primary instanceof UpstreamError
+      ? { kind: "failed", error: primary }
+      : await fenceOldPrimary(context, row);
+  if (fence.kind !== "failed") return await replaceFenced(context, request, candidates, fence);
+  if (!acceptLoss && isRejection(fence.error)) {
+    const now = await survey(context, request);
+    const [candidate = best] = now.candidates;
+    if (!hasEverything(candidate, now.primary))
+      return riskOfLoss(context, row, candidate, fence.error);
+  }
+  return await replaceUnfenced(context, request, candidates);
+}
+
+/** Replaces an old primary that rejects all requests by itself. */
+async function replaceFenced(
+  context: PromotionContext,
+  { row, acceptLoss }: PromotionRequest,
+  candidates: readonly Candidate[],
+  fence: Exclude<Fence, { kind: "failed" }>,
+): Promise<Promotion> {
+  const isComplete = fence.kind === "fenced";
+  // The fence of an outdated primary says nothing about a replica, except that it may have copied the outdated data.
+  const candidate = isComplete
+    ? await waitForCatchUp(context, row.id, candidates, fence.epoch)
+    : candidates[0];
+  const isAllowed = candidate !== undefined && (isComplete || acceptLoss);
+  const promotion =
+    isAllowed && (await makeWritable(context, row, candidate))
+      ? await install(context, row, candidate, isComplete)
+      : null;
+  if (promotion !== null) return promotion;
+  await resumeOldPrimary(context, row);
+  return candidate === undefined || isAllowed
+    ? NO_CANDIDATE
+    : riskOfLoss(context, row, candidate, "lost_data");
+}
+
+/** Replaces an old primary that cannot be fenced, once no Worker can write to it. */
+async function replaceUnfenced(
+  context: PromotionContext,
+  request: PromotionRequest,
+  candidates: readonly Candidate[],
+): Promise<Promotion> {
+  const { rows, sleep } = context;
+  const { row, acceptLoss } = request;
+  rows.publish(() => rows.saveShard({ ...row, isDown: 1 }));
+  const oldMapsExpired = sleep(MAP_TTL_MS + WRITE_ATTEMPT_MS_MAX);
   const fence = await fenceOldPrimary(context, row);
-  const candidate =
-    fence === null
-      ? ((await findCandidates(context, row.id, replicas))[0] ?? null)
-      : await waitForCatchUp(context, row.id, candidates, fence);
-  // A new incarnation signals to sessions that the new primary may lack data that they have seen.
-  const incarnation = fence === null ? rows.nextEpoch() : row.incarnation;
-  const promoted = { ...row, incarnation };
-  const slots = candidate === null ? null : await takeOver(context, promoted, candidate);
-  if (candidate === null || slots === null) return await resumeOldPrimary(context, row);
-  const newest = Math.max(...candidate.state.sequences);
-  const sinceMs = Math.max(0, Math.round(clock() - timeOfSequence(newest)));
-  const lostAtMost = fence === null ? { writes: null, sinceMs } : { writes: 0, sinceMs: 0 };
-  return { kind: "promoted", replica: candidate.id, lostAtMost: { ...lostAtMost, slots } };
+  await oldMapsExpired;
+  if (fence.kind !== "failed") return await replaceFenced(context, request, candidates, fence);
+  const isReadable = isRejection(fence.error);
+  const [primary, [candidate]] = await Promise.all([
+    isReadable ? readOldPrimary(context, row) : fence.error,
+    findCandidates(context, row.id, candidates),
+  ]);
+  const isComplete = candidate !== undefined && hasEverything(candidate, primary);
+  const isAllowed = candidate !== undefined && (isComplete || acceptLoss);
+  if (isAllowed && (await makeWritable(context, row, candidate))) {
+    // If this fails, the shard waits for its old primary, because the replica no longer follows it.
+    return (await install(context, row, candidate, isComplete)) ?? NO_CANDIDATE;
+  }
+  // A primary that has rejected the fence can serve reads again. One that has not responded may still get the fence.
+  if (isIntact(primary) && !isPaused(context, row, primary))
+    rows.publish(() => rows.saveShard(row));
+  return candidate === undefined || isAllowed
+    ? NO_CANDIDATE
+    : riskOfLoss(context, row, candidate, fence.error);
 }
 
 /** Lets the old primary serve requests again. This also recovers from an earlier promotion that stopped halfway. */
-async function resumeOldPrimary(context: PromotionContext, row: ShardRow): Promise<Promotion> {
+async function resumeOldPrimary(context: PromotionContext, row: ShardRow): Promise<void> {
   const { rows, storeOf } = context;
   const epoch = rows.nextEpoch();
   const { owned } = settledSlots(context, row.id);
   const own = { epoch, state: "own", ...whereIntact(rows) } as const;
   const rejected = await orNull(mark(storeOf(row.id), owned, own));
-  if (rejected === null && row.isDown === 1) return { kind: "no_candidate" };
+  if (rejected === null && rows.shards().some(({ id, isDown }) => id === row.id && isDown === 1))
+    return;
   const served = rejected === null ? [] : owned.filter((slot) => !rejected.has(slot));
   rows.publish(() => {
     // Block writes until the old primary responds: a replica may have stopped following it, and would serve stale data.
@@ -109,7 +185,6 @@ async function resumeOldPrimary(context: PromotionContext, row: ShardRow): Promi
     // A replica that stopped following the primary never gets this epoch, so reads do not use it.
     for (const slot of served) rows.saveOwner(slot, row.id, epoch);
   });
-  return { kind: "no_candidate" };
 }
 
 /** Restores the old primary of each shard that has no primary, if it responds. */
@@ -119,53 +194,63 @@ export async function resumeOldPrimaries(context: PromotionContext): Promise<voi
   }
 }
 
-/** Returns the replicas that respond and have data, the most advanced first. */
-async function findCandidates(
-  { storeAt }: PromotionContext,
-  shard: string,
-  replicas: StoreShard["replicas"],
-): Promise<readonly Candidate[]> {
-  const candidates = await Promise.all(
-    replicas.map(async ({ id, database }) => {
-      const state = await orNull(readShardState(storeAt(database, shard)));
-      return state === null || state.marks.size === 0 ? [] : [{ id, database, state }];
-    }),
-  );
-  const progress = ({ state }: Candidate) => state.sequences.reduce((sum, last) => sum + last, 0);
-  return candidates.flat().sort((a, b) => progress(b) - progress(a));
+async function survey(
+  context: PromotionContext,
+  { row, replicas }: PromotionRequest,
+): Promise<Survey> {
+  const [primary, candidates] = await Promise.all([
+    readOldPrimary(context, row),
+    findCandidates(context, row.id, replicas),
+  ]);
+  return { primary, candidates };
 }
 
-/**
- * Fences the old primary, and returns the epoch of the fence. If the primary does not respond, waits until no Worker
- * can write to it and returns null. Also returns null if it has lost all its data, and therefore rejects every write.
- */
-async function fenceOldPrimary(context: PromotionContext, row: ShardRow): Promise<number | null> {
-  const { rows, sleep, storeOf } = context;
+/** Whether an earlier promotion has left the old primary out of service. */
+function isPaused(context: PromotionContext, row: ShardRow, { marks }: ShardState): boolean {
+  const { owned } = settledSlots(context, row.id);
+  return row.isDown === 1 || owned.some((slot) => marks.get(slot)?.state === "fenced");
+}
+
+/** Whether the database has responded, and has not run the call. */
+function isRejection({ storeCode, outcome }: UpstreamError): boolean {
+  return storeCode !== null && outcome === "not_applied";
+}
+
+function riskOfLoss(
+  context: PromotionContext,
+  row: ShardRow,
+  candidate: Candidate,
+  cause: Exclude<OldPrimary, ShardState>,
+): RiskOfLoss {
+  const { owned } = settledSlots(context, row.id);
+  return {
+    kind: "may_lose_writes",
+    replica: candidate.id,
+    failure: cause === "lost_data" ? null : explainFailure(cause),
+    sinceMs: msSinceNewestChange(context, candidate),
+    slots: owned.filter((slot) => !isOwner(candidate.state.marks.get(slot))).length,
+  };
+}
+
+async function fenceOldPrimary(context: PromotionContext, row: ShardRow): Promise<Fence> {
+  const { rows, storeOf } = context;
   const epoch = rows.nextEpoch();
   const fence = { epoch, state: "fenced", ...whereIntact(rows) } as const;
-  const owned = slotsOwnedBy(context, row.id);
-  const send = () => orNull(mark(storeOf(row.id), owned, fence));
-  let rejectedSlots = await send();
-  if (rejectedSlots === null) {
-    rows.publish(() => rows.saveShard({ ...row, isDown: 1 }));
-    const oldMapsExpired = sleep(MAP_TTL_MS + WRITE_ATTEMPT_MS_MAX);
-    rejectedSlots = await send();
-    await oldMapsExpired;
-  }
-  const hasLostAll = owned.length > 0 && rejectedSlots?.size === owned.length;
-  return rejectedSlots === null || hasLostAll ? null : epoch;
+  const rejected = await settle(mark(storeOf(row.id), slotsOwnedBy(context, row.id), fence));
+  if (rejected instanceof UpstreamError) return { kind: "failed", error: rejected };
+  return rejected.size === 0 ? { kind: "fenced", epoch } : { kind: "lost_data" };
 }
 
 /**
- * Waits until a candidate has received the fence, and returns null when that takes too long. It watches all of them,
- * because the most advanced one may have stopped following the primary.
+ * Waits until a candidate has received the fence, and returns undefined when that takes too long. It watches all of
+ * them, because the most advanced one may have stopped following the primary.
  */
 async function waitForCatchUp(
   context: PromotionContext,
   shard: string,
   candidates: readonly Candidate[],
   fence: number,
-): Promise<Candidate | null> {
+): Promise<Candidate | undefined> {
   const { clock, sleep } = context;
   const deadlineMs = clock() + CATCH_UP_MS_MAX;
   for (let delayMs = FIRST_POLL_DELAY_MS; ; delayMs *= 2) {
@@ -174,25 +259,38 @@ async function waitForCatchUp(
     );
     if (caughtUp !== undefined) return caughtUp;
     const remainingMs = deadlineMs - clock();
-    if (remainingMs <= 0) return null;
+    if (remainingMs <= 0) return undefined;
     await sleep(Math.min(delayMs, remainingMs));
   }
 }
 
-/**
- * Makes the candidate the primary. Returns the number of slots that it had not received, or null if it does not accept
- * writes.
- */
-async function takeOver(
-  context: PromotionContext,
+/** Stops the candidate's replication. Returns whether it now accepts writes. */
+async function makeWritable(
+  { storeAt }: PromotionContext,
   row: ShardRow,
-  { database, state }: Candidate,
-): Promise<number | null> {
-  const { rows, storeAt, addressOf } = context;
+  { database }: Candidate,
+): Promise<boolean> {
   const store = storeAt(database, row.id);
   // A database without this command, such as Upstash, either accepts writes already or never will.
   await orNull(store.redis.command(["REPLICAOF", "NO", "ONE"]));
-  if ((await orNull(markAs(store, [], { epoch: 0, state: "gone" }))) === null) return null;
+  return (await orNull(markAs(store, [], { epoch: 0, state: "gone" }))) !== null;
+}
+
+/**
+ * Makes a writable candidate the primary. Returns null if it fails meanwhile.
+ * @param isComplete whether it has all writes of the old primary
+ */
+async function install(
+  context: PromotionContext,
+  row: ShardRow,
+  candidate: Candidate,
+  isComplete: boolean,
+): Promise<Promotion | null> {
+  const { rows, storeAt, addressOf } = context;
+  const { id, database, state } = candidate;
+  const store = storeAt(database, row.id);
+  // A new incarnation signals to sessions that the new primary may lack data that they have seen.
+  const incarnation = isComplete ? row.incarnation : rows.nextEpoch();
   await settleMoves(context, row.id, state);
   const { owned, others } = settledSlots(context, row.id);
   const hasMark = (slot: number) => isOwner(state.marks.get(slot));
@@ -205,10 +303,13 @@ async function takeOver(
   ];
   if (results.includes(null)) return null;
   rows.publish(() => {
-    rows.saveShard({ ...row, promoted: addressOf(database), isDown: 0 });
+    rows.saveShard({ ...row, incarnation, promoted: addressOf(database), isDown: 0 });
     for (const slot of slotsOwnedBy(context, row.id)) rows.saveOwner(slot, row.id, since);
   });
-  return lost.length;
+  const bound = isComplete
+    ? { writes: 0, sinceMs: 0 }
+    : { writes: null, sinceMs: msSinceNewestChange(context, candidate) };
+  return { kind: "promoted", replica: id, lostAtMost: { ...bound, slots: lost.length } };
 }
 
 async function settleMoves(
@@ -259,12 +360,3 @@ function slotsOwnedBy({ rows }: PromotionContext, shard: string): readonly numbe
   return rows.owners().flatMap((owner) => (owner.shard === shard ? [owner.slot] : []));
 }
 
-/** Returns the result of a call, or null if the database did not respond or rejected the call. */
-async function orNull<Result>(call: Promise<Result>): Promise<Result | null> {
-  try {
-    return await call;
-  } catch (error) {
-    if (!(error instanceof UpstreamError) || isUpstreamSubrequestLimit(error)) throw error;
-    return null;
-  }
-}

@@ -37,7 +37,7 @@ export function operationSpecs({ pattern, counted, problems }: OperationSpecs) {
       body: z.strictObject({ discard: z.literal(true) }),
       // Deliberately invalid, so that trying out the example deletes nothing.
       example: { discard: false },
-      problems,
+      problems: { 422: ["would_lose_quorum"], ...problems },
     },
     operation: {
       operation: `${pattern}.operation`,

@@ -70,17 +70,16 @@ async function readInfo(deps: Deps, name: string): Promise<[string, string][]> {
   return [[name, info]];
 }
 
-/** Returns what is wrong, by database. The replicas of a broken primary are not at fault. */
+/** Returns what is wrong, by database. The replicas of a primary that does not respond are not at fault. */
 function findFaults(infos: Infos, shards: readonly Roles[]): ReadonlyMap<string, string> {
   const faults = new Map<string, string>();
   for (const [name, info] of infos) {
     const isWritten = !isOfShard(name) || shards.some(({ primary }) => primary === name);
     const primaryName = shards.find(({ replicas }) => replicas.includes(name))?.primary;
     const primary = infos.get(primaryName ?? "");
-    const hasSource = primary !== undefined && explainReadOnly(primary) === undefined;
     const fault = isWritten
       ? explainReadOnly(info)
-      : hasSource && explainDetached({ primary, replica: info });
+      : primary !== undefined && explainDetached({ primary, replica: info });
     if (fault) faults.set(name, fault);
   }
   return faults;

@@ -105,12 +105,12 @@ const COORDINATORS: readonly Coordinator[] = [
     name: "ring-coordinator",
     of: objectBinding("RING_COORDINATOR"),
     describeLoss: (lost) =>
-      `${lost} coordinator-ring partitions have lost their data on two of their three nodes`,
+      `${lost} coordinator-ring partitions find no data on two of their three nodes`,
   },
   {
     name: "quorum-keeper",
     of: objectBinding("QUORUM_KEEPER"),
-    describeLoss: (lost) => `${lost} of the 3 quorum-consistency nodes have lost their data`,
+    describeLoss: (lost) => `${lost} of the 3 quorum-consistency nodes are empty`,
   },
 ];
 
@@ -125,7 +125,7 @@ async function probeCoordinator(
     lostCount = await callObject({ ...scope, after }, options, () => stub.lost());
   });
   if (lostCount === 0) return state;
-  const detail = `${describeLoss(lostCount)}. Follow "Lost nodes" in docs/recovery.md`;
+  const detail = `${describeLoss(lostCount)}. If a deploy has changed their IDs or addresses in REDIS_NODES, undo that. Otherwise they have lost their data: follow "Lost nodes" in docs/recovery.md`;
   return { ...state, state: "down", detail };
 }
 

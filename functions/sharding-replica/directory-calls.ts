@@ -16,7 +16,7 @@ import {
 
 export type ShardDirectoryStub = Pick<
   ShardDirectory,
-  "map" | "overview" | "start" | "migration" | "rollBack" | "failOver" | "acceptLoss"
+  "map" | "overview" | "start" | "migration" | "rollBack" | "promote" | "acceptLoss"
 >;
 
 /** There is one object per deployment, named after its instance. */

@@ -2,19 +2,15 @@
 
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import type { UpstreamError } from "../../shared/kernel/errors.ts";
+import { explainFailure } from "../../shared/redis/explain-failure.ts";
 
-/** Keyed by Redis's error code. */
-const REASONS: ReadonlyMap<string | null, string> = new Map([
-  ["READONLY", 'it is a replica. Follow "Promote a replica" in docs/recovery.md'],
-  ["OOM", "it is full"],
-  ["MISCONF", "it cannot write to its disk"],
-  ["NOREPLICAS", "it has fewer replicas than min-replicas-to-write"],
-  ["NOPERM", "its token is read-only"],
-]);
+/** Redis's error codes for a database that still serves reads. */
+const WRITE_REJECTIONS: ReadonlySet<string | null> = new Set(["READONLY", "OOM", "MISCONF", "NOREPLICAS", "NOPERM"]);
 
-export function explainRejection({ storeCode }: UpstreamError): string | undefined {
-  const reason = REASONS.get(storeCode);
-  return reason && `It rejects writes, because ${reason}.`;
+export function explainRejection(error: UpstreamError): string | undefined {
+  if (!WRITE_REJECTIONS.has(error.storeCode)) return undefined;
+  const advice = error.storeCode === "READONLY" ? ' Follow "Promote a replica" in docs/recovery.md.' : "";
+  return `It rejects writes, because it ${explainFailure(error)}.${advice}`;
 }
 
 /** Each shard is logged once every ten seconds, however many writes it rejects. */

@@ -15,6 +15,7 @@ import {
   readShardState,
   type ShardState,
 } from "../../shared/protocols/sharding-replica/shard-state.ts";
+import { explainFailure } from "../../shared/redis/explain-failure.ts";
 import { explainDetached } from "../../shared/redis/replication.ts";
 import { text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
@@ -54,9 +55,11 @@ const QUERY_OPTIONS = { timeoutMs: 300 } as const;
 const PROBE_OPTIONS = { ...QUERY_OPTIONS, timeoutMaxMs: WRITE_ATTEMPT_MS_MAX } as const;
 
 const TOO_SLOW = "It takes more than a second to respond, so its writes fail.";
-const NO_RESPONSE = "It does not respond. Check that it is running, and its entry in REDIS_SHARDS.";
 const LOST_DATA =
   'It has lost data, or its address in REDIS_SHARDS is wrong. Follow "Shards that lost data" in docs/recovery.md.';
+const OUTDATED = "It stopped copying before the last migration or promotion, so its data is stale.";
+const AWAITED =
+  "A promotion is running, or has failed. The shard resumes once its primary accepts writes, or another promotion succeeds.";
 const PAUSED =
   "A promotion has paused its writes. If that promotion was interrupted, run it again.";
 
@@ -129,36 +132,43 @@ async function inspectShard(
   const rejection = probed instanceof UpstreamError ? explainRejection(probed) : undefined;
   const writeFault = isSlow(probed) ? TOO_SLOW : rejection;
   const replicaState = (replica: ShardState | Error | undefined): StoreState => {
-    if (replica === undefined || replica instanceof Error) return toState(NO_RESPONSE, null);
+    if (replica === undefined || replica instanceof Error) return toState(explainError(replica), null);
     if (isIntact) {
       const lagMs = computeLagMs(primary.sequences, replica.sequences, context.attempts.clock());
       return toState(undefined, lagMs);
     }
     // Without a primary to copy from, what matters is whether the replica can be promoted.
-    return toState(owned.length > 0 && replica.marks.size === 0 ? LOST_DATA : undefined, null);
+    if (!owned.some((slot) => hasLost(replica, slot))) return toState(undefined, null);
+    return toState(replica.marks.size === 0 ? LOST_DATA : OUTDATED, null);
   };
   return {
     id: shard.id,
     slots: owned.length,
-    primary: toState(writeFault ?? findFault(primary, owned), isIntact ? 0 : null),
+    primary: toState(shard.primary === null ? AWAITED : (writeFault ?? findFault(primary, owned)), isIntact ? 0 : null),
     replicas: shard.replicas.map((database, at) => ({ database, ...replicaState(replicas[at]) })),
   };
 }
 
+function explainError(error: Error | undefined): string {
+  if (!(error instanceof UpstreamError)) return "It is not in REDIS_SHARDS.";
+  const advice = error.storeCode === null ? " Check that it is running, and its entry in REDIS_SHARDS." : "";
+  return `It ${explainFailure(error)}.${advice}`;
+}
+
 function findFault(primary: ShardState | Error, owned: readonly OwnedSlot[]): string | undefined {
-  if (primary instanceof Error) return NO_RESPONSE;
+  if (primary instanceof Error) return explainError(primary);
   if (owned.some((slot) => hasLost(primary, slot))) return LOST_DATA;
   const isFenced = ({ slot }: OwnedSlot) => primary.marks.get(slot)?.state === "fenced";
   return owned.some((slot) => !slot.isMoving && isFenced(slot)) ? PAUSED : undefined;
 }
 
-/** Finds the replicas that no longer copy a working primary. On a quiet shard, their lag does not reveal that. */
+/** Finds the replicas that no longer copy a primary that has the data. On a quiet shard, their lag does not reveal that. */
 async function checkReplication(
   context: ShardingContext,
   { primary }: MappedShard,
   listed: ListedShard,
 ): Promise<ListedShard> {
-  if (primary === null || listed.primary.state === "down" || listed.replicas.length === 0)
+  if (primary === null || listed.primary.lagMs === null || listed.replicas.length === 0)
     return listed;
   const readInfo = async (name: string) => {
     const info = await settle(() => context.redisNamed(name).command(["INFO"], QUERY_OPTIONS));

@@ -84,8 +84,8 @@ const REJECTIONS = {
   // @error unknown_node: The node is not in `REDIS_NODES`, or is not a member of the ring or quorum. Check the id, or
   //   retry once the deployment that adds it has finished.
   unknown_node: { status: 422, title: "Unknown node" },
-  // @error would_lose_quorum: The change needs a node that is down, or would leave the ring with fewer than three
-  //   nodes. Start the nodes named in `detail`, or add another node first.
+  // @error would_lose_quorum: The change needs a node that is down, or would leave fewer than three
+  //   nodes. Fix the nodes named in `detail`, or add another node first.
   would_lose_quorum: { status: 422, title: "Too few working nodes" },
 } as const;
 

@@ -44,7 +44,7 @@ type CoordinatorStub = Pick<
   | "events"
   | "join"
   | "leave"
-  | "discard"
+  | "bootstrap"
   | "recover"
   | "operation"
 >;

@@ -30,8 +30,8 @@ import {
   RING,
 } from "./schema.ts";
 
-/** Timeout of a recovery, which calls each node several times with all partitions in every message. */
-const RECOVERY_TIMEOUT_MS = 20_000;
+/** Timeout of a recovery or a bootstrap, which call each node several times with all partitions in every message. */
+const ALL_NODES_TIMEOUT_MS = 20_000;
 
 const keyRoutes = watchedKeyRoutes(
   KEYS,
@@ -89,15 +89,14 @@ const ringRoutes = [
     );
   }),
   endpoint("POST /bootstrap", BOOTSTRAP, async (call) => {
-    const operation = await callCoordinator(call.deps, (stub) => stub.discard());
-    return json({ operation }, 202);
+    return operationResponse(await callCoordinator(call.deps, async (stub): Promise<StartResult> => await stub.bootstrap(), ALL_NODES_TIMEOUT_MS));
   }),
   endpoint("POST /recover", RECOVER, async (call) => {
     const { deps } = call;
     const reply = await callCoordinator(
       deps,
       async (stub): Promise<RecoveryResult | Rejection> => await stub.recover(),
-      RECOVERY_TIMEOUT_MS,
+      ALL_NODES_TIMEOUT_MS,
     );
     if (reply.kind === "refused") return rejectedOperation(reply);
     return json({ recovered: reply.recovered, lost: reply.lost }, 200);

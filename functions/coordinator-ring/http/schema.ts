@@ -155,7 +155,10 @@ const OPERATION_SPECS = operationSpecs({
   problems: OBJECT_PROBLEMS,
 });
 
-export const BOOTSTRAP = OPERATION_SPECS.bootstrap;
+export const BOOTSTRAP = {
+  ...OPERATION_SPECS.bootstrap,
+  problems: { 409: ["operation_running"], ...OPERATION_SPECS.bootstrap.problems },
+} as const satisfies EndpointSpec;
 export const OPERATION = OPERATION_SPECS.operation;
 
 export const RECOVER = {

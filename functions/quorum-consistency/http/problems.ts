@@ -27,7 +27,7 @@ export const problem = defineProblems({
     status: 503,
     title: "Too few nodes",
     detail:
-      "No quorum: fewer than two of the three nodes are responding with their data intact. On first use, the nodes take a few seconds to set up, so retry. If this persists, find the failed nodes with GET /quorum-consistency/keys/{key}/replicas and bring them back.",
+      "No quorum: fewer than two of the three nodes are responding with their data intact. On first use, the nodes take a few seconds to set up, so retry. If this persists, find the failed nodes with GET /quorum-consistency/keys/{key}/replicas and bring them back. If a deploy has changed their IDs or addresses in REDIS_NODES, undo that.",
     retryable: true,
   },
   // @error other_members: The first three voters in `REDIS_NODES` have other ids than when the keys were written. List
@@ -38,6 +38,12 @@ export const problem = defineProblems({
     detail:
       'The first three voters in REDIS_NODES have other ids than when the keys were written. Nothing was deleted: list the previous ids first again. To replace a database, keep its id and follow "Move a node" in docs/databases.md.',
     retryable: false,
+  },
+  would_lose_quorum: {
+    status: 422,
+    title: "Too few working nodes",
+    detail: "A bootstrap needs every node.",
+    outcome: "not_applied",
   },
   unknown_node: {
     status: 422,

@@ -12,6 +12,7 @@ import { IDEMPOTENCY_KEY, type RequestHeader } from "../../http/request/headers.
 import {
   BootstrapBody,
   BootstrapReply,
+  FailoverBody,
   FailoverReply,
   KeysQuery,
   LocateQuery,
@@ -198,17 +199,20 @@ export const ROLL_BACK = {
 
 export const FAIL_OVER = {
   operation: "sharding-replica.fail-over",
-  summary: "Promote the most advanced replica of a shard to its primary",
+  summary: "Promote the replica with the newest data to the shard's primary",
   scope: "operator",
   mutates: true,
   params: ShardParams,
+  body: FailoverBody,
+  isBodyOptional: true,
+  example: { acceptLoss: false },
   replies: {
     202: {
       description: "The replica is now the primary and accepts writes",
       schema: FailoverReply,
     },
   },
-  problems: { 422: ["unknown_shard", "no_candidate"], ...STORE_PROBLEMS },
+  problems: { 409: ["may_lose_writes"], 422: ["unknown_shard", "no_candidate"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
 export const BOOTSTRAP = {

@@ -1,3 +1,4 @@
+import type { RiskOfLoss } from "../../../durable-objects/sharding-replica/promote-replica.ts";
 import { defineProblems, type ErrorReply } from "../../http/problems/problem.ts";
 import { DataLost } from "../directory-calls.ts";
 
@@ -68,7 +69,15 @@ export const problem = defineProblems({
     status: 422,
     title: "No replica can take over",
     detail:
-      "No replica can be promoted: it must be reachable, accept writes and, if the primary is still reachable, have all its data. Check the replicas with GET /sharding-replica/shards. If your provider forbids REPLICAOF, move a working shard by adding a shard and removing this one. Promote the replica at the provider only if the primary is down, and then retry.",
+      "No replica can be promoted: it must be reachable, accept writes and, if the primary still works, have all its data. Check the replicas with GET /sharding-replica/shards. If your provider forbids REPLICAOF, move a working shard by adding a shard and removing this one. Promote the replica at the provider only if the primary is down, and then retry.",
+    outcome: "not_applied",
+  },
+  // @error may_lose_writes: The shard's primary has failed, and its best replica may lack the writes that `detail`
+  //   describes. Bring the primary back, or [accept the loss](docs/recovery.md#promote-a-replica).
+  may_lose_writes: {
+    status: 409,
+    title: "The promotion may lose writes",
+    detail: 'To promote the replica anyway, send {"acceptLoss":true}.',
     outcome: "not_applied",
   },
   stale_epoch: {
@@ -89,6 +98,24 @@ export const problem = defineProblems({
     retryAfterMs: 60_000,
   },
 });
+
+/** The newest change of a replica that has received no write dates from 1970. */
+const NO_WRITE_MS = 10 * 365 * 86_400_000;
+
+export function mayLoseWrites({ replica, failure, sinceMs, slots }: RiskOfLoss): ErrorReply {
+  const writes =
+    sinceMs > NO_WRITE_MS
+      ? "all of the shard's writes"
+      : `the writes of the last ${Math.ceil(sinceMs / 1_000)} s`;
+  const moved = slots === 0 ? "" : `, and all keys of ${slots} slots that had moved to the shard`;
+  const alternative =
+    failure === null
+      ? "Stop the primary while you decide, or its replicas may copy its state. Restore a newer backup of it"
+      : "Fix the primary";
+  return problem("may_lose_writes", {
+    detail: `The primary ${failure ?? "has lost data"}, and the replica with the newest data, "${replica}", may lack ${writes}${moved}. Nothing was promoted. ${alternative}, or send {"acceptLoss":true} to promote that replica.`,
+  });
+}
 
 /** Maps a `DataLost` from a handler to an error response. */
 export function explainDataLost(error: unknown): ErrorReply | null {

@@ -61,7 +61,7 @@ export const MsetReply = z.object({
 const StoreState = z.object({
   state: z.enum(["up", "down"]).meta({
     description:
-      "`down`: the database does not respond or has lost data, a primary rejects writes, or a replica is not copying its working primary",
+      "`down`: the database fails or has lost data, a primary rejects writes, or a replica has stopped copying",
   }),
   detail: z.string().optional().meta({ description: "Why the database is down" }),
   lagMs: z.int().nullable().meta({
@@ -131,12 +131,18 @@ export const MigrationReply = z.object({
   }),
 });
 
+export const FailoverBody = z.strictObject({
+  acceptLoss: z.boolean().default(false).meta({
+    description:
+      "Promotes the replica even if it may lack acknowledged writes. Without it, such a promotion fails with `may_lose_writes`, which says how much is at stake",
+  }),
+});
 export const FailoverReply = z.object({
   promoted: z.string().meta({ description: "Id of the replica that became the primary" }),
   lostAtMost: z.object({
     writes: z.int().nullable().meta({
       description:
-        "How many acknowledged writes may be lost. Null if they cannot be counted because the old primary is not responding",
+        "How many acknowledged writes may be lost. Null if they cannot be counted because the old primary has failed",
     }),
     sinceMs: z.int().meta({
       description: "Only writes that were acknowledged in the last `sinceMs` ms may be lost",

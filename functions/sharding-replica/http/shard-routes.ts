@@ -19,7 +19,7 @@ import {
   REMOVE_SHARD,
   ROLL_BACK,
 } from "./endpoints.ts";
-import { problem } from "./problems.ts";
+import { mayLoseWrites, problem } from "./problems.ts";
 import { createContext, type RequestContext } from "./request-context.ts";
 
 /**
@@ -83,8 +83,9 @@ export const shardRoutes = [
     const { id } = call.params;
     const options = { ...WRITE_CALL_OPTIONS, timeoutMs: FAILOVER_TIMEOUT_MS };
     const { directory } = createContext(call);
-    const reply = await callDirectory(directory, options, (stub) => stub.failOver(id));
+    const reply = await callDirectory(directory, options, (stub) => stub.promote(id, call.body));
     if (reply.kind === "data_lost") throw new DataLost();
+    if (reply.kind === "may_lose_writes") return mayLoseWrites(reply);
     if (reply.kind !== "promoted") return problem(reply.kind);
     return json({ promoted: reply.replica, lostAtMost: { ...reply.lostAtMost } }, 202);
   }),

@@ -2,12 +2,13 @@
  * @module
  * The shards' data view: keys, shards with their replication lag, and slot migrations.
  */
+import { useSignal } from "@preact/signals";
 import type { DataProps } from "../../app/panels.ts";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
 import { Fold, Table } from "../../view/data/layout-parts.tsx";
-import { describeLoss, formatLag, isMoving, type Migration, type Shard } from "./shards.ts";
+import { describeLoss, formatLag, isMoving, type Migration, type Promotion, type Shard } from "./shards.ts";
 
 type KvProps = Pick<DataProps, "kv">;
 
@@ -94,9 +95,9 @@ function Shards({ kv }: KvProps) {
                   </div>
                 )),
             }}
-            actions={({ id, slots, replicas, primary }) => (
+            actions={({ id, slots, replicas }) => (
               <>
-                {slots > 0 && replicas.length > 0 && <FailOver kv={kv} id={id} primary={primary} />}
+                {slots > 0 && replicas.length > 0 && <FailOver kv={kv} id={id} />}
                 {slots > 0 && !shards.some(isMoving) && (
                   <Command
                     label={`Remove ${id}`}
@@ -133,32 +134,47 @@ function Shards({ kv }: KvProps) {
   );
 }
 
-function FailOver({ kv, id, primary }: KvProps & Pick<Shard, "id" | "primary">) {
-  const risk =
-    primary.state === "up"
-      ? `is reachable, so nothing is lost. Writes to ${id} wait for up to 2 seconds.`
-      : "is down, so its last writes may be lost permanently. This takes up to 15 seconds.";
+function FailOver({ kv, id }: KvProps & Pick<Shard, "id">) {
+  // What the service said is at stake. Only then can the operator accept a loss.
+  const risk = useSignal<string | null>(null);
+  const failOver = async (acceptLoss: boolean) => {
+    const result = await kv.request("POST /sharding-replica/shards/{id}/failover", {
+      path: { id },
+      body: { acceptLoss },
+      deadlineMs: FAILOVER_DEADLINE_MS,
+    });
+    if (result.error?.code === "may_lose_writes") risk.value = result.error.detail;
+    else if (result.error === undefined || !acceptLoss) risk.value = null;
+    return result;
+  };
+  const done = ({ promoted, lostAtMost: { writes, sinceMs, slots } }: Promotion) =>
+    [
+      `${promoted} is the primary of ${id}.`,
+      writes === 0 && slots === 0 ? "No write is lost." : describeLoss(sinceMs),
+      slots > 0 ? `${slots} slots that had just moved here are lost.` : "",
+      "Put the new primary in REDIS_SHARDS and deploy. Flush the old one before it rejoins.",
+    ].join(" ");
   return (
-    <Command
-      label={`Fail over ${id}`}
-      scope="operator"
-      isHarmful
-      description={`The most up-to-date replica of ${id} becomes its primary. The old primary ${risk}`}
-      run={() =>
-        kv.request("POST /sharding-replica/shards/{id}/failover", {
-          path: { id },
-          deadlineMs: FAILOVER_DEADLINE_MS,
-        })
-      }
-      done={({ promoted, lostAtMost: { writes, sinceMs, slots } }) =>
-        [
-          `${promoted} is the primary of ${id}.`,
-          writes === 0 && slots === 0 ? "No write is lost." : describeLoss(sinceMs),
-          slots > 0 ? `${slots} slots that had just moved here are lost.` : "",
-          "Put the new primary in REDIS_SHARDS and deploy. Flush the old one before it rejoins.",
-        ].join(" ")
-      }
-    />
+    <>
+      <Command
+        label={`Fail over ${id}`}
+        scope="operator"
+        isHarmful
+        description={`The replica with the newest data becomes the primary of ${id}, which takes up to 15 seconds. If that may lose writes, nothing changes, and you can then choose to accept the loss.`}
+        run={() => failOver(false)}
+        done={done}
+      />
+      {risk.value !== null && (
+        <Command
+          label={`Accept the loss and fail over ${id}`}
+          scope="operator"
+          isHarmful
+          description={`The failover was refused: "${risk.value}" Accepting the loss cannot be undone.`}
+          run={() => failOver(true)}
+          done={done}
+        />
+      )}
+    </>
   );
 }
 

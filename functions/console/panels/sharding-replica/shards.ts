@@ -7,6 +7,7 @@ export type Shard = ShardList["shards"][number];
 export type Migration = NonNullable<
   AnswerOf<"GET /sharding-replica/migrations/{migration}">["data"]
 >;
+export type Promotion = NonNullable<AnswerOf<"POST /sharding-replica/shards/{id}/failover">["data"]>;
 
 /** The shard of the local stack that has no slots at first. */
 export const SPARE_SHARD_ID = "shard-4";
@@ -47,7 +48,7 @@ export function formatLag(lagMs: number | null): string {
   return lagMs > EMPTY_REPLICA_LAG_MS ? "still empty" : `${Math.round(lagMs / 1_000)} s behind`;
 }
 
-/** Describes the writes that a failover may have lost if the old primary was unreachable. */
+/** Describes the writes that a failover may have lost if the old primary had failed. */
 export function describeLoss(sinceMs: number): string {
   if (sinceMs > EMPTY_REPLICA_LAG_MS) return "All writes may be lost: the replica was empty.";
   return `Writes from the last ${(sinceMs / 1_000).toFixed(1)} s may be lost.`;

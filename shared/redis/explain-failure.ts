@@ -1,0 +1,61 @@
+/** @module Says why a call to a Redis database has failed, for the statuses and errors that operators read. */
+import { SUBREQUEST_LIMIT_CODE, UpstreamError } from "../kernel/errors.ts";
+import { MAX_REQUESTS, RATE_LIMITED } from "./classify-error.ts";
+
+/** Keyed by `storeCode`. */
+const REASONS: ReadonlyMap<string | null, string> = new Map([
+  ["OOM", "is full"],
+  ["READONLY", "is a replica"],
+  ["MISCONF", "cannot write to its disk"],
+  ["NOREPLICAS", "has fewer replicas than min-replicas-to-write"],
+  ["LOADING", "is still loading its data"],
+  ["NOPERM", "has a read-only token"],
+  ["WRONGPASS", "rejects its token"],
+  ["NOAUTH", "rejects its token"],
+  [MAX_REQUESTS, "has used up its plan's quota or its budget"],
+  [RATE_LIMITED, "is rate-limited by its provider"],
+  [SUBREQUEST_LIMIT_CODE, "was not called, because of the Workers plan's subrequest limit"],
+]);
+
+/** Returns a phrase that follows the database's name, such as "is full". */
+export function explainFailure({ fault, storeCode }: UpstreamError): string {
+  const reason = REASONS.get(storeCode);
+  if (reason !== undefined) return reason;
+  if (fault === "garbage") return "does not respond like a Redis database";
+  if (fault !== "refused") return "does not respond";
+  return storeCode === null ? "rejects commands" : `rejects commands (${storeCode})`;
+}
+
+/** The errors of the databases that have failed, by name. */
+export type Failures = ReadonlyMap<string, UpstreamError>;
+
+/** Returns a sentence for each database. */
+export function explainFailures(failures: Failures): string {
+  return [...failures].map(([name, error]) => `${name} ${explainFailure(error)}.`).join(" ");
+}
+
+/** Calls the databases in parallel. Any error other than an `UpstreamError` is a bug and is rethrown. */
+export async function findFailures(
+  names: readonly string[],
+  call: (name: string) => Promise<unknown>,
+): Promise<Failures> {
+  const results = await Promise.all(names.map((name) => orFailure(() => call(name))));
+  return new Map(
+    names.flatMap((name, at) => {
+      const result = results[at];
+      return result instanceof UpstreamError ? [[name, result] as const] : [];
+    }),
+  );
+}
+
+/** Returns a database's failure instead of throwing it. */
+export async function orFailure<Result>(
+  call: () => Promise<Result>,
+): Promise<Result | UpstreamError> {
+  try {
+    return await call();
+  } catch (error) {
+    if (!(error instanceof UpstreamError)) throw error;
+    return error;
+  }
+}
