@@ -25,7 +25,7 @@ export type BootstrapPlan =
   | { readonly kind: "create" }
   | { readonly kind: "recover"; readonly rows: readonly PartitionRow[]; readonly epoch: number }
   /** Too few nodes responded to decide. */
-  | { readonly kind: "waiting"; readonly silent: readonly string[] };
+  | { readonly kind: "waiting" };
 
 export function planBootstrap(
   statuses: NodeStatuses,
@@ -36,16 +36,15 @@ export function planBootstrap(
 ): BootstrapPlan {
   const silent = nodes.filter((node) => !statuses.has(node));
   const reported = [...statuses.values()].flat().filter((status) => status !== null);
-  if (reported.length === 0)
-    return silent.length === 0 ? { kind: "create" } : { kind: "waiting", silent };
+  if (reported.length === 0) return silent.length === 0 ? { kind: "create" } : { kind: "waiting" };
   const rows: PartitionRow[] = [];
   for (const [index, partition] of partitions.entries()) {
     const newest = newestConfiguration(statuses, index);
-    if (newest === null) return { kind: "waiting", silent };
+    if (newest === null) return { kind: "waiting" };
     const hasPartition = (node: string) => (statuses.get(node)?.[index] ?? null) !== null;
     const emptied = [...statuses.keys()].filter((node) => !hasPartition(node));
     if (silent.length > 0 && !hasQuorum(newest, hasPartition)) {
-      return { kind: "waiting", silent };
+      return { kind: "waiting" };
     }
     const hasPromised = (node: string) => statuses.get(node)?.[index]?.promised === newest.epoch;
     // A configuration that two holders, including the leader, have promised may have been published, and is safe to

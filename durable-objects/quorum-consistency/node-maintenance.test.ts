@@ -26,7 +26,7 @@ function keeperQuorum(cluster: Cluster, process: ReturnType<Cluster["process"]>)
   const unused = () => Promise.reject(new Error("this test deletes nothing"));
   const kept = voters.map((node) => {
     const probe = async () => ({ ...(await node.standing()), born: FIRST_EPOCH });
-    return { ...node, probe, resign: unused, discard: unused };
+    return { ...node, probe, probeDelete: unused, resign: unused, discard: unused };
   });
   return { ...rest, voters: kept };
 }

@@ -45,11 +45,16 @@ import {
   replayHints,
 } from "../../shared/protocols/quorum-consistency/repair.ts";
 import { isOutOfSubrequests } from "../../shared/protocols/quorum-consistency/round-failure.ts";
-import { explainFailures, type Failures, orFailure } from "../../shared/redis/explain-failure.ts";
+import {
+  explainFailures,
+  type Failures,
+  findFailures,
+  orFailure,
+} from "../../shared/redis/explain-failure.ts";
 import { findBootstrapObstacle } from "../bootstrap-obstacle.ts";
 import type { MaintenanceMetadata, MaintenanceRows, Operation } from "./maintenance-rows.ts";
 
-type MaintainedNode = Node & Pick<RedisNode, "probe" | "resign" | "discard">;
+type MaintainedNode = Node & Pick<RedisNode, "probe" | "probeDelete" | "resign" | "discard">;
 
 interface KeeperQuorum extends MaintenanceQuorum {
   readonly voters: readonly MaintainedNode[];
@@ -120,13 +125,16 @@ export class NodeMaintenance {
   }
 
   /**
-   * Starts deleting all keys, or refuses if a node is unavailable. Once it has started, the nodes have lost their
+   * Starts deleting all keys, or refuses if a node cannot delete. Once it has started, the nodes have lost their
    * votes, so no write is acknowledged that would be deleted.
    */
   beginBootstrap(): Promise<BootstrapStart> {
     return this.#inTurn(async () => {
       const { voters } = this.#deps.quorum();
-      const { failures } = await probeVoters(voters);
+      const failures = await findFailures(
+        voters.map(({ id }) => id),
+        async (_, at) => await voters[at]?.probeDelete(),
+      );
       const obstacle = findBootstrapObstacle(voters.length, failures);
       if (obstacle !== null) return { kind: "refused", detail: `${obstacle} Nothing was deleted.` };
       const operation = this.#runningBootstrap()?.id ?? this.#addOperation("bootstrap", "");
@@ -169,7 +177,10 @@ export class NodeMaintenance {
     if (operation?.state !== "running") return operation;
     if (this.#deps.quorum().voters.length < VOTERS) return { ...operation, detail: TOO_FEW_VOTERS };
     if (awaited.length === 0) return operation;
-    return { ...operation, detail: `Waiting for ${awaited.join(" and ")}. ${explainFailures(this.#failures)}`.trimEnd() };
+    return {
+      ...operation,
+      detail: `Waiting for ${awaited.join(" and ")}. ${explainFailures(this.#failures)}`.trimEnd(),
+    };
   }
 
   /** Runs the maintenance steps that are due. */
@@ -509,5 +520,10 @@ async function probeVoters(voters: readonly MaintainedNode[]): Promise<VoterProb
   const emptyCount = voterStates.filter((state) => state === "empty").length;
   // Beside a node with the data of other voters, the empty nodes are new in REDIS_NODES, and have lost nothing.
   const isLost = emptyCount > VOTERS - MAJORITY && !voterStates.includes("foreign");
-  return { voterStates, failures, awaited: [...failures.keys()], lostNodes: isLost ? emptyCount : 0 };
+  return {
+    voterStates,
+    failures,
+    awaited: [...failures.keys()],
+    lostNodes: isLost ? emptyCount : 0,
+  };
 }

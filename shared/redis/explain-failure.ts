@@ -37,9 +37,9 @@ export function explainFailures(failures: Failures): string {
 /** Calls the databases in parallel. Any error other than an `UpstreamError` is a bug and is rethrown. */
 export async function findFailures(
   names: readonly string[],
-  call: (name: string) => Promise<unknown>,
+  call: (name: string, index: number) => Promise<unknown>,
 ): Promise<Failures> {
-  const results = await Promise.all(names.map((name) => orFailure(() => call(name))));
+  const results = await Promise.all(names.map((name, at) => orFailure(() => call(name, at))));
   return new Map(
     names.flatMap((name, at) => {
       const result = results[at];
@@ -58,4 +58,13 @@ export async function orFailure<Result>(
     if (!(error instanceof UpstreamError)) throw error;
     return error;
   }
+}
+
+/** Whether the database itself has responded with an error, which then says more than that it is unavailable. */
+export function isStoreRejection(error: UpstreamError): boolean {
+  return (
+    error.fault === "refused" &&
+    error.storeCode !== null &&
+    error.storeCode !== SUBREQUEST_LIMIT_CODE
+  );
 }

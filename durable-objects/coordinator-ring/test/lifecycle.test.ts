@@ -45,27 +45,30 @@ function ringInMemory() {
 }
 
 describe("deleting all keys of a ring", () => {
-  it("leads to an empty ring that works, wherever the coordinator stops", async ({ expect }) => {
+  it("deletes all keys or none, wherever the coordinator stops", async ({ expect }) => {
     const { models, live, settle } = ringInMemory();
     await settle();
-    // Three calls each: read the state, get the promises, read the state again. Then the nodes are emptied.
-    const emptied = 9 + 3 * PARTITIONS;
+    // Four calls each: probe, read the state, get the promises, read the state again. Then the nodes are emptied.
+    const emptied = 12 + 3 * PARTITIONS;
     const phases = new Set<string>();
-    for (const questions of [0, 4, 6, 300, emptied, emptied + 5]) {
+    for (const questions of [0, 7, 9, 300, emptied, emptied + 5]) {
       for (const { records } of models.values()) {
         const record = { ballot: { epoch: 1, counter: 1 }, value: null, ops: "", atMs: 0 };
         for (let at = 0; at < PARTITIONS; at += 1) records.set(at, new Map([["t k", record]]));
       }
       const { rows, coordinator } = live(questions);
       const dies = async () => {
-        await coordinator.discard();
+        await coordinator.bootstrap();
         for (;;) await coordinator.round();
       };
       await expect(dies()).rejects.toThrow(Died);
       phases.add(rows.metadata.phase);
-      const left = [...models.values()].map(({ records }) => records.get(0)?.size);
-      if (rows.metadata.phase === "ready") expect(left).toEqual([1, 1, 1]);
+      const hasEnded = rows.metadata.phase !== "ready";
       const after = await settle();
+      if (!hasEnded) {
+        expect([...models.values()].map(({ records }) => records.get(0)?.size)).toEqual([1, 1, 1]);
+        continue;
+      }
       expect(after.operations.last()).toMatchObject({ kind: "bootstrap", state: "done" });
       for (const { records } of models.values()) {
         expect([...records.values()].flatMap((found) => [...found.keys()])).toEqual([]);
@@ -87,19 +90,35 @@ describe("deleting all keys of a ring", () => {
       coordinator.reported(0, "a", "silent");
       const round = coordinator.round();
       for (let left = 10 * random(); left > 1; left -= 1) await travel();
-      await coordinator.discard();
+      expect(await coordinator.bootstrap(), `turn ${turn}`).toMatchObject({ kind: "begun" });
       await round;
-      const { phase, isUnwanted } = rows.metadata;
-      expect(phase === "ready" && isUnwanted, `turn ${turn}`).toBe(false);
+      expect(rows.metadata.phase, `turn ${turn}`).not.toBe("ready");
       for (let left = 5 * random(); left > 1; left -= 1) await coordinator.round();
     }
+  });
+
+  it("is cancelled if the stored rows say that it is waiting for a node", async ({ expect }) => {
+    const { settle } = ringInMemory();
+    const before = await settle();
+    const waiting = {
+      id: "waiting",
+      kind: "bootstrap",
+      node: null,
+      moved: 0,
+      total: PARTITIONS,
+    } as const;
+    before.operations.save({ ...waiting, state: "running", detail: "" });
+    before.setMetadata({ isUnwanted: true });
+    const after = await settle();
+    expect(after.operations.last()).toMatchObject({ id: "waiting", state: "failed" });
+    expect(after.metadata).toMatchObject({ epoch: before.metadata.epoch, isUnwanted: false });
   });
 
   it("leaves the ring working when a node fails before it has promised", async ({ expect }) => {
     const { models, live, settle } = ringInMemory();
     await settle();
-    // The node responds once, and then never again.
-    let answers = 1;
+    // The node responds twice, and then never again.
+    let answers = 2;
     const travel = async (node: string) => {
       if (node !== "c") return;
       answers -= 1;
@@ -107,9 +126,9 @@ describe("deleting all keys of a ring", () => {
       if (answers < 0) throw new UpstreamError(lost);
     };
     const { rows, coordinator } = live(Number.POSITIVE_INFINITY, travel);
-    await coordinator.discard();
+    expect(await coordinator.bootstrap()).toMatchObject({ code: "would_lose_quorum" });
     for (let round = 0; round < 5; round += 1) await coordinator.round();
-    expect(rows.metadata).toMatchObject({ phase: "ready", isUnwanted: true });
+    expect(rows.metadata.phase).toBe("ready");
     const promised = models.get("a")?.partitions;
     for (const { partition, current } of rows.partitions) {
       expect(current.epoch).toBe(promised?.get(partition)?.promised);

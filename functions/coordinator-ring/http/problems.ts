@@ -6,6 +6,7 @@
 import type { Rejection } from "../../../durable-objects/coordinator-ring/membership-changes.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RingFault } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
+import { withNodeRejection } from "../../http/problems/node-rejection.ts";
 import { defineProblems, ErrorReply } from "../../http/problems/problem.ts";
 import { KNOWN_OUTAGE } from "../../http/problems/store-limits.ts";
 
@@ -61,11 +62,13 @@ export function explainRingFault(error: unknown): ErrorReply | null {
   const code = error instanceof UpstreamError ? CODES[error.storeCode as RingFault] : undefined;
   if (!(error instanceof UpstreamError) || code === undefined) return null;
   const { outcome, storeCode } = error;
-  return problem(code, {
+  const reply = problem(code, {
     outcome,
     ...(error.fault === "circuit_open" && KNOWN_OUTAGE),
     ...(storeCode === "CLOSED" && { detail: CLOSED_DETAIL }),
   });
+  const isShortage = storeCode === "NO_LEADER" || storeCode === "TOO_FEW_REPLICAS";
+  return isShortage ? withNodeRejection(reply, error.cause) : reply;
 }
 
 export function noRingYet(): ErrorReply {

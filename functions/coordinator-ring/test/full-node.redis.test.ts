@@ -4,6 +4,7 @@ import { rejectingOnlyWrites } from "../../../local/testing/stores/direct-stores
 import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { useBareRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
+import { explainRingFault } from "../http/problems.ts";
 import { RingFixture } from "./fixture.ts";
 
 const [large, small] = [useBareRedis(), useBareRedis()];
@@ -19,7 +20,39 @@ const databases: RedisPort = {
 
 afterEach(() => small.direct.config("SET", "maxmemory", 0));
 
+it("a write that read-only nodes reject names their error", async ({ expect, onTestFinished }) => {
+  const fixture = new RingFixture(large.port, () => new RingRows(memorySql()));
+  await fixture.settle();
+  await large.direct.config("SET", "min-replicas-to-write", 1);
+  onTestFinished(async () => void (await large.direct.config("SET", "min-replicas-to-write", 0)));
+  const op = { id: "op", body: "", nonce: "" };
+  const write = { key: "key", content: null, op, condition: { kind: "none" } } as const;
+  expect(await fixture.worker().send(write, 2_000).catch(explainRingFault)).toMatchObject({
+    cause: { storeCode: "NOREPLICAS" },
+    problem: { detail: expect.stringContaining("A node has fewer replicas") },
+  });
+});
+
 describe("a full node", () => {
+  it("is called full by the operations that it holds up", async ({ expect }) => {
+    const fixture = new RingFixture(databases, () => new RingRows(memorySql()));
+    const { coordinator } = fixture;
+    const blamed = { detail: expect.stringContaining("node-1 is full.") };
+    await fixture.settle();
+    await coordinator.join("node-4");
+    await small.direct.config("SET", "maxmemory", 1);
+    fixture.down.add("node-4");
+    await fixture.settle();
+    expect(fixture.rows.operations.last()).toMatchObject({ state: "running", ...blamed });
+    expect(coordinator.leave("node-4")).toMatchObject(blamed);
+    fixture.down.clear();
+    await fixture.settle();
+    expect(await coordinator.bootstrap()).toMatchObject(blamed);
+    coordinator.leave("node-1");
+    await fixture.settle();
+    expect(await coordinator.join("node-1")).toMatchObject(blamed);
+  });
+
   const providers = [
     ["whole scripts", databases],
     ["only the writes of a script", rejectingOnlyWrites(databases)],

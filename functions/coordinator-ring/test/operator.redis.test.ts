@@ -99,16 +99,24 @@ describe("an operator", () => {
 });
 
 describe("deleting all keys", () => {
-  it("names the node that it waits for, and cancels the running operation", async ({ expect }) => {
+  async function bootstrap(): Promise<string> {
+    const result = await fixture.coordinator.bootstrap();
+    if (result.kind === "refused") throw new Error(result.detail);
+    return result.operation;
+  }
+
+  it("cancels the running operation, and names a node that fails after it has begun", async ({
+    expect,
+  }) => {
     await fixture.settle();
-    const first = await fixture.coordinator.discard();
-    const second = await fixture.coordinator.discard();
+    await fixture.coordinator.join("node-4");
+    const joining = fixture.rows.operations.last()?.id ?? "";
+    const operation = await bootstrap();
+    expect(await bootstrap()).toBe(operation);
     fixture.down.add("node-3");
     await fixture.coordinator.round();
-    expect(fixture.rows.operations.find(first)).toMatchObject({ state: "failed" });
-    expect(fixture.rows.operations.find(second)?.detail).toContain(
-      "These nodes are not responding: node-3",
-    );
+    expect(fixture.rows.operations.find(joining)).toMatchObject({ state: "failed" });
+    expect(fixture.rows.operations.find(operation)?.detail).toContain("node-3 does not respond");
   });
 
   it("also works when it is requested during a round of the coordinator", async ({ expect }) => {
@@ -116,7 +124,7 @@ describe("deleting all keys", () => {
     await fixture.worker().put("key", "1");
     fixture.coordinator.reported(0, "node-1", "silent");
     const round = fixture.coordinator.round();
-    const operation = await fixture.coordinator.discard();
+    const operation = await bootstrap();
     await round;
     expect(fixture.rows.operations.find(operation)).toMatchObject({ state: "running" });
     await fixture.settle();
@@ -124,36 +132,32 @@ describe("deleting all keys", () => {
     expect(await fixture.worker().get("key")).toBeNull();
   });
 
-  it("deletes nothing while a node does not respond, and the ring keeps working", async ({
+  it("is refused while a node does not respond, and deletes nothing when it returns", async ({
     expect,
   }) => {
     await fixture.settle();
     const worker = fixture.worker();
     await worker.put("key", "1");
     fixture.down.add("node-2");
-    const operation = await fixture.coordinator.discard();
+    await expect(bootstrap()).rejects.toThrow("node-2 does not respond");
     await fixture.settle();
-    expect((await worker.get("key"))?.valueBase64).toBe("1");
     expect(await worker.put("key", "2")).toMatchObject({ kind: "written" });
-    expect(fixture.rows.operations.find(operation)).toMatchObject({ state: "running" });
     fixture.down.delete("node-2");
     await fixture.settle();
-    expect(fixture.rows.operations.find(operation)).toMatchObject({ state: "done" });
-    expect(await fixture.worker().get("key")).toBeNull();
+    expect((await fixture.worker().get("key"))?.valueBase64).toBe("2");
   });
 
-  it("continues when a node returns that was removed while it was down", async ({ expect }) => {
+  it("needs a node that was removed while it was down, and starts as soon as that is back", async ({
+    expect,
+  }) => {
     await withFour();
     fixture.down.add("node-1");
     await fixture.settle();
     fixture.coordinator.leave("node-1");
     await fixture.settle();
-    const operation = await fixture.coordinator.discard();
-    await fixture.settle();
-    expect(fixture.rows.operations.find(operation)).toMatchObject({ state: "running" });
-    // No Worker reports that the node has returned.
-    expect(fixture.coordinator.nextRoundMs()).toBeLessThanOrEqual(60_000);
+    await expect(bootstrap()).rejects.toThrow("node-1");
     fixture.down.delete("node-1");
+    const operation = await bootstrap();
     await fixture.settle();
     expect(fixture.rows.operations.find(operation)).toMatchObject({ state: "done" });
   });
@@ -162,7 +166,7 @@ describe("deleting all keys", () => {
     await fixture.settle();
     const worker = fixture.worker();
     await worker.put("before", "1");
-    await fixture.coordinator.discard();
+    await bootstrap();
     const [written] = await Promise.all([worker.put("after", "1"), fixture.settle()]);
     expect(written).toMatchObject({ kind: "written", isCreated: true });
     const other = fixture.worker();

@@ -195,7 +195,7 @@ describe("the ring", () => {
     await emptyNode("node-3");
     await fixture.settle();
     await expect(worker.send(writeOf("x"), 600)).rejects.toMatchObject({ outcome: "not_applied" });
-    await fixture.coordinator.discard();
+    await fixture.coordinator.bootstrap();
     await fixture.settle();
     expect(fixture.rows.operations.last()).toMatchObject({ state: "done" });
     const fresh = fixture.worker();

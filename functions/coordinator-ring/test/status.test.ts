@@ -91,21 +91,20 @@ describe("`copying`", () => {
 });
 
 describe("a bootstrap whose missing node is removed from a list of three", () => {
-  it("deletes nothing, asks for a third voter, and finishes once there is one", async ({
-    expect,
-  }) => {
+  it("is refused until there is a third voter, and has to be repeated", async ({ expect }) => {
     ring.down.add("node-1");
-    await ring.coordinator.discard();
-    expect(ring.operation()?.detail).toContain("node-1");
     ring.listed = ["node-2", "node-3"];
     ring.deploy({});
-    await ring.probe();
-    await ring.advanceTime(MINUTE_MS);
-    expect(ring.operation()?.detail).toContain("needs three voters");
-    expect(await values()).toEqual(["1"]);
+    expect(await ring.coordinator.bootstrap()).toMatchObject({
+      detail: expect.stringContaining("needs three voters"),
+    });
     ring.listed = NODES;
     ring.down.clear();
     ring.deploy({ "node-1": "new" });
+    await ring.advanceTime(MINUTE_MS);
+    expect(await values()).toEqual(["1"]);
+    await ring.coordinator.bootstrap();
+    await ring.probe();
     await ring.advanceTime(MINUTE_MS);
     expect(ring.operation()?.state).toBe("done");
     expect(await values()).toEqual([undefined]);

@@ -1,8 +1,9 @@
 import { subrequestLimitError } from "../../../shared/kernel/errors.ts";
 import { NoAgreement } from "../../../shared/protocols/quorum-consistency/round-failure.ts";
-import { fullError } from "../../../shared/redis/even-if-full.ts";
+import { isFull } from "../../../shared/redis/even-if-full.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { dependencyUnavailable } from "../../http/problems/common-problems.ts";
+import { withNodeRejection } from "../../http/problems/node-rejection.ts";
 import { defineProblems, ErrorReply } from "../../http/problems/problem.ts";
 
 /** Problem responses specific to this pattern. The first four are reasons of `NoAgreement`. */
@@ -56,15 +57,13 @@ export const problem = defineProblems({
 /** Maps a `NoAgreement` from any of the pattern's routes to an error response. */
 export function explainNoAgreement(error: unknown, { mutates }: EndpointSpec): ErrorReply | null {
   if (!(error instanceof NoAgreement)) return null;
-  const { reason, outcome } = error;
+  const { reason, outcome, cause } = error;
   if (reason === "subrequest_limit") {
     return dependencyUnavailable(subrequestLimitError("redis", outcome));
   }
-  if (reason === "full") {
-    const cause = fullError(outcome);
-    return new ErrorReply(dependencyUnavailable(cause).problem, cause);
-  }
-  if (mutates) return problem(reason, { outcome });
+  if (cause !== undefined && isFull(cause))
+    return new ErrorReply(dependencyUnavailable(cause.withOutcome(outcome)).problem, cause);
+  if (mutates) return withNodeRejection(problem(reason, { outcome }), cause);
   // A read conflicts with nothing, so 409 would be wrong.
-  return problem(reason, reason === "contended" ? { status: 503 } : {});
+  return withNodeRejection(problem(reason, reason === "contended" ? { status: 503 } : {}), cause);
 }

@@ -156,15 +156,19 @@ describe("the whole Worker on three nodes", () => {
     expect(await service.get("first", 3_000)).toMatchObject({ status: 503, code: "too_few_nodes" });
     const ready = async () => await (await fetch(`${workers.urls[0]}/health/ready`)).text();
     await until(async () =>
-      (await ready()).includes("2 of the 3 quorum-consistency nodes have lost their data"),
+      (await ready()).includes(
+        "2 of the 3 quorum-consistency nodes are empty. If a deploy has changed their IDs",
+      ),
     );
     expect((await service.put("first", "4", 3_000)).code).toBe("too_few_nodes");
     reject("node-3");
-    const begun = await service.call("POST", "/bootstrap", '{"discard":true}');
-    expect(begun.status).toBe(202);
-    const operation = `/operations/${JSON.parse(begun.text).operation}`;
-    await until(async () => (await service.call("GET", operation)).text.includes("for node-3"));
+    const bootstrap = () => service.call("POST", "/bootstrap", '{"discard":true}');
+    expect(await bootstrap()).toMatchObject({
+      status: 422,
+      text: expect.stringContaining("node-3"),
+    });
     nodes.faults.clear();
+    await until(async () => (await bootstrap()).status === 202);
     await until(async () => (await service.put("first", "5")).status === 201);
     await until(async () => !(await ready()).includes("have lost"));
   });

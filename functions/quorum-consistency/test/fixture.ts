@@ -209,6 +209,13 @@ export class Fixture {
         : null,
     );
   }
+
+  /** Starts deleting all keys, and returns the operation's ID. Throws the `detail` of a refusal. */
+  async bootstrap(): Promise<string> {
+    const start = await this.keeper.beginBootstrap();
+    if (start.kind === "refused") throw new Error(start.detail);
+    return start.operation;
+  }
 }
 
 function scope(deadlineMs: number) {

@@ -217,38 +217,73 @@ describe("the keeper", () => {
     expect(await fixture.held("full")).toEqual(["2", "2", "2"]);
   });
 
-  it("does not delete all keys while a node is unavailable", async ({ expect }) => {
-    await fixture.put("kept", "1");
-    await fixture.settle();
-    reject("node-3");
-    const operation = fixture.keeper.begin("bootstrap", "");
-    await fixture.keeper.round().catch(() => {});
-    expect(await fixture.get("kept")).toBe("1");
-    expect(fixture.keeper.operation(operation)?.detail).toContain("node-3");
-    nodes.faults.clear();
-    await fixture.reached();
-    await fixture.settle();
-    expect(await fixture.get("kept")).toBeNull();
-  });
+  it.for([
+    ["does not respond", { kind: "refuse" }],
+    [
+      "is a replica",
+      { kind: "error", command: "del", status: 400, message: "READONLY You can't write" },
+    ],
+  ] as const)(
+    "refuses to delete all keys while a node %s, also once it is back",
+    async ([reason, fault], { expect }) => {
+      await fixture.put("kept", "1");
+      await fixture.settle();
+      nodes.faults.add({ target: "node-3", ...fault });
+      await expect(fixture.bootstrap()).rejects.toThrow(`node-3 ${reason}`);
+      nodes.faults.clear();
+      await fixture.reached();
+      await fixture.settle();
+      expect(await fixture.get("kept")).toBe("1");
+    },
+  );
 
-  it("stops all writes before it deletes all keys", async ({ expect }) => {
+  it("stops all writes as soon as it has agreed to delete all keys", async ({ expect }) => {
     ignoreStalls();
     await fixture.settle();
-    fixture.keeper.begin("bootstrap", "");
-    nodes.faults.add({ target: "node-1", kind: "refuse", skip: 20 });
-    await expect(fixture.unhurriedRound()).rejects.toThrow();
+    const operation = await fixture.bootstrap();
+    reject("node-3");
+    await fixture.unhurriedRound();
+    expect(fixture.keeper.operation(operation)?.detail).toContain("node-3 does not respond");
     const writing = fixture.write("late", "1", { deadlineMs: 1_000 });
     await expect(writing).rejects.toThrow("too_few_nodes: not_applied");
     nodes.faults.clear();
     await fixture.reached();
+    expect(await fixture.bootstrap()).toBe(operation);
     await fixture.settle();
     expect(await fixture.put("new", "1")).toMatchObject({ kind: "written" });
+  });
+
+  it("cancels a stored request to delete all keys if two nodes still vote", async ({ expect }) => {
+    await fixture.put("kept", "1");
+    await fixture.settle();
+    const waiting = {
+      id: "waiting",
+      kind: "bootstrap",
+      node: "",
+      moved: 0,
+      total: STRIPES,
+    } as const;
+    fixture.rows.operations.save({ ...waiting, state: "running", detail: "" });
+    await fixture.settle();
+    expect(fixture.keeper.operation("waiting")).toMatchObject({ state: "failed" });
+    expect(await fixture.get("kept")).toBe("1");
+  });
+
+  it("passes on the error of nodes that reject a write", async ({ expect }) => {
+    await fixture.settle();
+    const message = "ERR max requests limit exceeded. Limit: 1, Usage: 1.";
+    for (const target of ["node-1", "node-2"])
+      nodes.faults.add({ target, kind: "error", status: 400, message });
+    await expect(fixture.put("key", "1")).rejects.toMatchObject({
+      reason: "too_few_nodes",
+      cause: { storeCode: "MAX_REQUESTS" },
+    });
   });
 
   it("deletes all keys although no round is long enough for that", async ({ expect }) => {
     await fixture.put("far", "1");
     await fixture.settle();
-    const operation = fixture.keeper.begin("bootstrap", "");
+    const operation = await fixture.bootstrap();
     for (let round = 0; round < 4; round += 1) {
       nodes.faults.add({ target: "node-1", kind: "refuse", skip: 50 });
       await fixture.unhurriedRound().catch(() => {});
@@ -263,8 +298,15 @@ describe("the keeper", () => {
   it("restarts the deletion from the first key if a node still votes", async ({ expect }) => {
     await fixture.put("restored", "1");
     await fixture.settle();
-    const operation = fixture.keeper.operation(fixture.keeper.begin("bootstrap", ""));
-    if (operation !== null) fixture.rows.operations.save({ ...operation, moved: STRIPES });
+    for (const node of fixture.quorum().voters.slice(1)) await node.resign();
+    const almostDone = {
+      id: "id",
+      kind: "bootstrap",
+      node: "",
+      moved: STRIPES,
+      total: STRIPES,
+    } as const;
+    fixture.rows.operations.save({ ...almostDone, state: "running", detail: "" });
     await fixture.settle();
     expect(await fixture.get("restored")).toBeNull();
   });

@@ -86,18 +86,12 @@ describe("a repair", () => {
 });
 
 describe("a bootstrap whose missing node is removed from a list of three", () => {
-  it("deletes nothing, asks for a third voter, and finishes once there is one", async ({
-    expect,
-  }) => {
+  it("is refused until there is a third voter", async ({ expect }) => {
     nodes.faults.add({ target: "node-1", kind: "refuse" });
-    const id = quorum.keeper.begin("bootstrap", "");
-    await quorum.keeper.round();
-    expect(quorum.keeper.operation(id)?.detail).toContain("node-1");
-    const { keeper } = deploy("node-2", "node-3");
-    await keeper.round();
-    expect(keeper.operation(id)?.detail).toContain("needs three voters");
+    await expect(deploy("node-2", "node-3").bootstrap()).rejects.toThrow("needs three voters");
     expect(await quorum.get("key")).toBe("1");
     const replaced = deploy("node-2", "node-3", "node-4");
+    const id = await replaced.bootstrap();
     await replaced.settle();
     expect(replaced.keeper.operation(id)?.state).toBe("done");
     expect(await replaced.get("key")).toBeNull();

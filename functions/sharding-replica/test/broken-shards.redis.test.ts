@@ -124,8 +124,12 @@ beforeEach(async () => {
 
 const write = (value: string) => call("PUT", "/sharding-replica/keys/k", value);
 const read = async () => (await call("GET", "/sharding-replica/keys/k?read=primary")).text;
-const failOver = async (): Promise<unknown> =>
-  JSON.parse((await call("POST", "/sharding-replica/shards/eu/failover")).text);
+const failOver = async (body?: string): Promise<unknown> =>
+  JSON.parse((await call("POST", "/sharding-replica/shards/eu/failover", body)).text);
+const ACCEPT_LOSS = '{"acceptLoss":true}';
+const mapEpoch = async () => JSON.parse((await call("GET", "/sharding-replica/shards")).text).epoch;
+/** Leaves the server readable. */
+const rejectWrites = ({ direct }: Server) => direct.config("SET", "min-replicas-to-write", "9");
 
 const summarize = ({ state, detail }: { state: string; detail?: string }) =>
   state === "up" ? "up" : `${state}: ${detail}`;
@@ -176,10 +180,20 @@ describe("a primary", () => {
     await expectBoth("up", "up", "up");
   });
 
+  it.for([
+    ["ERR max requests limit exceeded. Limit: 1, Usage: 1.", "quota"],
+    ["ERR Your database has been temporarily rate-limited", "rate-limited"],
+    ["WRONGPASS invalid or missing auth token", "rejects its token"],
+  ] as const)("is listed with its own error: %s", async ([message, reason]) => {
+    spyOnLog("warn");
+    primary.faults.add({ target: "primary", kind: "error", status: 400, message });
+    await expect.poll(listed, PATIENTLY).toEqual([down(reason), "up", "up"]);
+  });
+
   it("is down while it lacks the replicas that it requires", async () => {
     await primary.direct.config("SET", "min-replicas-to-write", "1");
     for (const { direct } of [first, second]) await direct.replicaof("NO", "ONE");
-    await expectBoth(down("min-replicas-to-write"), "up", "up");
+    await expectBoth(down("min-replicas-to-write"), down("not copying"), down("not copying"));
   });
 
   it("that is empty is down, although a replica still serves its keys", async () => {
@@ -231,7 +245,85 @@ describe("a promotion of a former primary that is configured again", () => {
     deploy(first, []);
     await listed();
     deploy(primary, [first]);
-    expect(await failOver()).toMatchObject({ promoted: "first" });
+    expect(await failOver(ACCEPT_LOSS)).toMatchObject({ promoted: "first" });
+    expect(await read()).toBe("2");
+  });
+});
+
+describe("a promotion beside a broken primary", () => {
+  const stall = (...replicas: Server[]) =>
+    Promise.all(replicas.map(({ direct }) => direct.replicaof("NO", "ONE")));
+
+  it.for([
+    ["does not respond", () => primary.faults.add({ target: "primary", kind: "refuse" })],
+    ["has fewer replicas", () => rejectWrites(primary)],
+  ] as const)("that %s needs consent if the replicas may be behind", async ([reason, fail]) => {
+    await stall(first, second);
+    await write("2");
+    const epoch = await mapEpoch();
+    await fail();
+    expect(await failOver()).toMatchObject({
+      status: 409,
+      code: "may_lose_writes",
+      outcome: "not_applied",
+      detail: expect.stringMatching(
+        new RegExp(`^The primary ${reason}.*the writes of the last \\d+ s.*acceptLoss`),
+      ),
+    });
+    expect(await mapEpoch()).toBe(epoch);
+    expect(await failOver(ACCEPT_LOSS)).toMatchObject({ lostAtMost: { writes: null } });
+    expect(await read()).toBe("1");
+  });
+
+  it("that rejects writes needs no consent if a replica has them all", async () => {
+    await stall(first);
+    await write("2");
+    await primary.direct.wait(1, 30_000);
+    await rejectWrites(primary);
+    expect(await failOver()).toMatchObject({ promoted: "second", lostAtMost: { writes: 0 } });
+    expect(await read()).toBe("2");
+  });
+
+  it.for([
+    ["are gone", (replica: Server) => replica.faults.add({ target: "*", kind: "refuse" })],
+    ["reject writes too", rejectWrites],
+  ] as const)("leaves its reads working if the replicas %s", async ([, fail]) => {
+    for (const replica of [first, second]) await fail(replica);
+    await rejectWrites(primary);
+    expect(await failOver(ACCEPT_LOSS)).toMatchObject({ code: "no_candidate" });
+    expect(await read()).toBe("1");
+  });
+
+  it("that is outdated picks the replica that has not copied it", async () => {
+    await stall(second);
+    // A slot without its mark is lost. Only `first` copies that, and a later fence.
+    const [stripe = ""] = await primary.direct.keys("*stripe*");
+    const [slot = ""] = (await primary.direct.hkeys(stripe)).filter((name) => name !== "last");
+    await primary.direct.hdel(stripe, slot);
+    deploy(primary, [second, first]);
+    expect(await failOver()).toMatchObject({ detail: expect.stringContaining("has lost data") });
+    expect(await failOver(ACCEPT_LOSS)).toMatchObject({
+      promoted: "second",
+      lostAtMost: { slots: 0 },
+    });
+  });
+
+  it("passes over a former primary, however many writes it has", async () => {
+    await stall(first, second);
+    for (let key = 0; key < 20; key += 1)
+      await call("PUT", `/sharding-replica/keys/unreplicated-${key}`, "1");
+    primary.faults.add({ target: "primary", kind: "refuse" });
+    expect(await failOver(ACCEPT_LOSS)).toMatchObject({ promoted: "first" });
+    primary.faults.clear();
+    await follow(second, first);
+    deploy(first, [primary, second]);
+    await write("2");
+    await first.direct.wait(1, 30_000);
+    first.faults.add({ target: "first", kind: "refuse" });
+    await expect
+      .poll(listed, PATIENTLY)
+      .toEqual([down("does not respond"), down("stopped copying"), "up"]);
+    expect(await failOver(ACCEPT_LOSS)).toMatchObject({ promoted: "second" });
     expect(await read()).toBe("2");
   });
 });

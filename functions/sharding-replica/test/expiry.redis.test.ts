@@ -245,7 +245,9 @@ describe("values that expire on a shard whose replica is promoted", () => {
       await worker.put(newSession(), "k", "1", { ttlMs: MINUTE_MS });
       await pairs.caughtUp();
       await pairs.killPrimary("a");
-      expect(await own.directory.failOver("a")).toMatchObject({ kind: "promoted" });
+      expect(await own.directory.promote("a", { acceptLoss: true })).toMatchObject({
+        kind: "promoted",
+      });
       nowMs += MINUTE_MS - 1;
       const found = { expiresInMs: 1 };
       expect(await own.isolate().get(newSession(), "k", "primary")).toMatchObject({ found });

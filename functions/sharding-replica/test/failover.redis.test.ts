@@ -15,6 +15,7 @@ import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `key-${index}`);
 const BEHIND_MS = 30_000;
+const ACCEPT_LOSS = { acceptLoss: true };
 
 let pairs: ReplicatedShards;
 let fixture: Fixture;
@@ -85,7 +86,7 @@ describe("a promotion", () => {
     const worker = fixture.isolate();
     const session = newSession();
     for (const key of KEYS) await worker.put(session, key, "1");
-    const reply = await fixture.directory.failOver("a");
+    const reply = await fixture.directory.promote("a");
     expect(reply).toEqual({
       kind: "promoted",
       replica: "replica",
@@ -106,12 +107,22 @@ describe("a promotion", () => {
     const session = newSession();
     pairs.lag(BEHIND_MS);
     for (const key of KEYS) await worker.put(session, key, "1");
-    expect(await fixture.directory.failOver("a")).toEqual({ kind: "no_candidate" });
+    expect(await fixture.directory.promote("a")).toEqual({ kind: "no_candidate" });
     for (const key of KEYS) {
       expect(await worker.textOf(session, key)).toBe("1");
       await worker.put(session, key, "2");
       expect(await fixture.isolate().textOf(session, key)).toBe("2");
     }
+  });
+
+  it("loses nothing without consent if the primary fails after it was read", async ({ expect }) => {
+    pairs.lag(BEHIND_MS);
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1");
+    hidden = (name, args) =>
+      name === "a/primary" && args[1] === "fenced" ? "unreachable" : "fine";
+    expect(await fixture.directory.promote("a")).toMatchObject({ kind: "may_lose_writes" });
+    expect(await fixture.directory.work()).toBeNull();
+    expect(await shown()).toEqual(new Set(["1"]));
   });
 
   it("reports what may be lost when the primary is dead, and notifies sessions that had seen it", async ({
@@ -130,7 +141,7 @@ describe("a promotion", () => {
       if (name === "a/replica" && args[1] === "own") waitedMs = nowMs - startedMs;
       return "fine";
     };
-    const reply = await fixture.directory.failOver("a");
+    const reply = await fixture.directory.promote("a", ACCEPT_LOSS);
     expect(reply).toMatchObject({ kind: "promoted", lostAtMost: { writes: null } });
     // The old primary may only be unreachable for the directory, so the promotion waits until no Worker can write to
     // it.
@@ -150,7 +161,7 @@ describe("a promotion", () => {
 });
 
 describe("a promotion of an unhealthy shard", () => {
-  it("waits for a replica to catch up, even if the primary has lost the mark of a slot", async ({
+  it("needs consent if the primary has lost the mark of a slot, and serves the others", async ({
     expect,
   }) => {
     const reply = await fixture.directory.map();
@@ -160,7 +171,7 @@ describe("a promotion of an unhealthy shard", () => {
     await pairs.caughtUp();
     pairs.lag(BEHIND_MS);
     for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1");
-    expect(await fixture.directory.failOver("a")).toEqual({ kind: "no_candidate" });
+    expect(await fixture.directory.promote("a")).toMatchObject({ kind: "may_lose_writes" });
     expect(await shown()).toEqual(new Set(["1"]));
   });
 
@@ -168,7 +179,7 @@ describe("a promotion of an unhealthy shard", () => {
     expect,
   }) => {
     // The clock of this test is faster than replication on a busy machine.
-    while ((await fixture.directory.failOver("a")).kind === "no_candidate");
+    while ((await fixture.directory.promote("a")).kind === "no_candidate");
     const primary = async () => {
       const reply = await fixture.replaceDirectory().map();
       return reply.kind === "map" ? reply.map.shards.find(({ id }) => id === "a")?.primary : null;
@@ -184,7 +195,11 @@ describe("a promotion of an unhealthy shard", () => {
     await pairs.caughtUp();
     pairs.lag(BEHIND_MS);
     await pairs.redisNamed("a/primary").command(["FLUSHALL"]);
-    const reply = await fixture.directory.failOver("a");
+    expect(await fixture.directory.promote("a")).toMatchObject({
+      kind: "may_lose_writes",
+      failure: null,
+    });
+    const reply = await fixture.directory.promote("a", ACCEPT_LOSS);
     expect(reply).toMatchObject({ kind: "promoted", lostAtMost: { writes: null } });
     for (const key of KEYS) {
       expect(await fixture.isolate().textOf(newSession(), key, "primary")).toBe("1");
@@ -195,7 +210,7 @@ describe("a promotion of an unhealthy shard", () => {
     for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1");
     await pairs.caughtUp();
     isNextOwnerUnheard = true;
-    expect(await fixture.directory.failOver("a")).toEqual({ kind: "no_candidate" });
+    expect(await fixture.directory.promote("a")).toEqual({ kind: "no_candidate" });
     for (const key of KEYS) await fixture.isolate().put(newSession(), key, "2");
     // Only the replica of the other shard still follows its primary.
     await pairs.redisNamed("b/primary").command(["WAIT", 1, 5_000]);
@@ -211,7 +226,7 @@ describe("a promotion of an unhealthy shard", () => {
     await pairs.caughtUp();
     hidden = (name) => (name === "a/primary" ? "unreachable" : "fine");
     isNextOwnerUnheard = true;
-    expect(await fixture.directory.failOver("a")).toEqual({ kind: "no_candidate" });
+    expect(await fixture.directory.promote("a", ACCEPT_LOSS)).toEqual({ kind: "no_candidate" });
     const kinds = new Set<string>();
     for (const key of KEYS) kinds.add((await fixture.isolate().put(newSession(), key, "2")).kind);
     expect(kinds).toEqual(new Set(["decided", "failed"]));
@@ -242,10 +257,10 @@ describe("a promotion of an unhealthy shard", () => {
       isFenced ||= args[1] === "fenced";
       return isFenced && name === "a/replica" ? "dead" : "fine";
     };
-    await expect(fixture.directory.failOver("a")).rejects.toThrow("dies");
+    await expect(fixture.directory.promote("a")).rejects.toThrow("dies");
     fixture.replaceDirectory();
     hidden = (name) => (name === "a/replica" ? "unreachable" : "fine");
-    expect(await fixture.directory.failOver("a")).toEqual({ kind: "no_candidate" });
+    expect(await fixture.directory.promote("a")).toEqual({ kind: "no_candidate" });
     for (const key of KEYS) await fixture.isolate().put(newSession(), key, "2");
   });
 
@@ -258,7 +273,11 @@ describe("a promotion of an unhealthy shard", () => {
     await fixture.directory.start("leave", "b");
     expect(await finish()).toBe("done");
     await pairs.killPrimary("a");
-    const reply = await fixture.directory.failOver("a");
+    expect(await fixture.directory.promote("a")).toMatchObject({
+      kind: "may_lose_writes",
+      slots: 512,
+    });
+    const reply = await fixture.directory.promote("a", ACCEPT_LOSS);
     expect(reply).toMatchObject({ kind: "promoted", lostAtMost: { slots: 512 } });
     const kinds = new Set<string>();
     for (const key of KEYS) kinds.add((await fixture.isolate().get(newSession(), key)).kind);
@@ -274,7 +293,7 @@ describe("a promotion while slots move", () => {
     await fixture.directory.start("leave", "b");
     isNextOwnerUnheard = true;
     await expect(fixture.directory.work()).rejects.toThrow("timeout");
-    expect(await fixture.directory.failOver("b")).toMatchObject({ kind: "promoted" });
+    expect(await fixture.directory.promote("b")).toMatchObject({ kind: "promoted" });
     expect(await shown()).toEqual(new Set(["1"]));
     expect(await finish()).toBe("done");
     expect(await shown()).toEqual(new Set(["1"]));
@@ -287,7 +306,7 @@ describe("a promotion while slots move", () => {
     await fixture.directory.start("leave", "b");
     await fixture.directory.work();
     await pairs.killPrimary("a");
-    expect(await fixture.directory.failOver("a")).toMatchObject({ kind: "promoted" });
+    expect(await fixture.directory.promote("a", ACCEPT_LOSS)).toMatchObject({ kind: "promoted" });
     expect(await shown()).toEqual(new Set(["1"]));
     expect(await finish()).toBe("done");
     expect(await shown()).toEqual(new Set(["1"]));

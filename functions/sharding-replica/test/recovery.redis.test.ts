@@ -162,7 +162,7 @@ describe("a migration", () => {
     await expect(fixture.directory.work()).rejects.toThrow("unreachable");
     const trouble = () => fixture.directory.migration("latest")?.trouble;
     expect(trouble()).toBe(
-      "The Redis database d is failing (unreachable). Check that it is running and reachable.",
+      "The Redis database d does not respond. The migration continues once that is fixed.",
     );
     fixture.directory.rollBack("latest");
     expect(await finish()).toBe("rolled_back");

@@ -10,6 +10,7 @@ import {
   UpstreamError,
 } from "../../kernel/errors.ts";
 import { isFull } from "../../redis/even-if-full.ts";
+import { isStoreRejection } from "../../redis/explain-failure.ts";
 import { type Configuration, hasQuorum, isClosed, nodesOf } from "./configuration.ts";
 import type { RingNodes } from "./node-interface.ts";
 
@@ -74,8 +75,8 @@ export interface RingClient {
    * attributed to the nodes.
    */
   readonly subrequestLimit?: { isReached: boolean };
-  /** Records whether a full node has rejected part of this call. */
-  readonly sizeLimit?: { isReached: boolean };
+  /** Records the error with which a node's database has rejected part of this call. Set by `withRejectionAsCause`. */
+  readonly rejection?: { error?: UpstreamError };
   /** Whether the call deletes a key, which must also work on full nodes. */
   readonly isDeletion?: boolean;
 }
@@ -85,15 +86,34 @@ export interface RingClient {
  * failure.
  */
 export function reportNoResponse(
-  { map, subrequestLimit, sizeLimit }: Pick<RingClient, "map" | "subrequestLimit" | "sizeLimit">,
+  { map, subrequestLimit, rejection }: Pick<RingClient, "map" | "subrequestLimit" | "rejection">,
   { partition, node, failure }: { partition: number; node: string; failure: NodeFailure },
   error: UpstreamError,
 ): void {
   const isUnsent = isUpstreamSubrequestLimit(error);
   if (isUnsent && subrequestLimit !== undefined) subrequestLimit.isReached = true;
-  if (isFull(error) && sizeLimit !== undefined) sizeLimit.isReached = true;
+  if (rejection !== undefined && isStoreRejection(error) && !isFull(rejection.error))
+    rejection.error = error;
   // Even if the request was never sent, the node has missed the write.
   if (!isUnsent || failure === "behind") map.reportFailure(partition, node, failure);
+}
+
+/**
+ * Runs a call. If it fails after a node's database has rejected it, that rejection becomes the `cause` of its error.
+ * Nothing is thrown earlier, because another node may take over before the deadline.
+ */
+export async function withRejectionAsCause<Result>(
+  client: RingClient,
+  call: (client: RingClient) => Promise<Result>,
+): Promise<Result> {
+  const rejection: RingClient["rejection"] = {};
+  try {
+    return await call({ ...client, rejection });
+  } catch (error) {
+    if (!(error instanceof UpstreamError) || rejection.error === undefined) throw error;
+    // A copy, because calls can share an error.
+    throw Object.assign(error.withOutcome(error.outcome), { cause: rejection.error });
+  }
 }
 
 /** Why a call failed although some nodes responded. Used as the `storeCode` of an UpstreamError. */
@@ -141,7 +161,7 @@ export interface CallTargets {
  * fail or have lost their data are omitted.
  */
 export async function collectReplies<Reply extends { readonly kind: string }>(
-  client: Pick<RingClient, "map" | "afterReply" | "subrequestLimit" | "sizeLimit">,
+  client: Pick<RingClient, "map" | "afterReply" | "subrequestLimit" | "rejection">,
   { partition, nodes, failure }: CallTargets,
   call: (node: string) => Promise<Reply>,
   isEnough: (replies: ReadonlyMap<string, Reply>) => boolean,

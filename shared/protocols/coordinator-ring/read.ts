@@ -7,7 +7,12 @@ import { attemptWrite } from "../../kernel/attempts.ts";
 import type { Configuration } from "./configuration.ts";
 import { commitExpiry, expiryState } from "./expiry.ts";
 import type { KeyLocation, RingRecord } from "./node-interface.ts";
-import { noQuorumError, type RingClient, ringError } from "./protocol-context.ts";
+import {
+  noQuorumError,
+  type RingClient,
+  ringError,
+  withRejectionAsCause,
+} from "./protocol-context.ts";
 import { readOnce } from "./read-attempt.ts";
 
 export interface RingReadResult {
@@ -29,7 +34,7 @@ export async function readRecord(
   location: KeyLocation,
 ): Promise<RingReadResult> {
   for (let reads = 0; reads < READ_ATTEMPTS_MAX; reads += 1) {
-    const stored = await readStored(client, location);
+    const stored = await withRejectionAsCause(client, (watched) => readStored(watched, location));
     const { value } = stored.record;
     const expiry = value === null ? "alive" : expiryState(value);
     if (value === null || expiry === "alive") return stored;

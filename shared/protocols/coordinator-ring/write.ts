@@ -9,7 +9,7 @@
 
 import { attemptWrite, type Expired, type WriteAttempt } from "../../kernel/attempts.ts";
 import { isUpstreamSubrequestLimit, UpstreamError } from "../../kernel/errors.ts";
-import { fullError } from "../../redis/even-if-full.ts";
+import { fullError, isFull } from "../../redis/even-if-full.ts";
 import {
   type Content,
   isRejection,
@@ -26,6 +26,7 @@ import {
   reportNoResponse,
   ringError,
   sendWithSkewRetry,
+  withRejectionAsCause,
 } from "./protocol-context.ts";
 import { readOnce } from "./read-attempt.ts";
 import { settleKey } from "./recover-key.ts";
@@ -56,17 +57,13 @@ export interface RingWriteResult {
  * could not write
  */
 export async function writeRecord(client: RingClient, write: RingWrite): Promise<RingWriteResult> {
-  const sizeLimit = { isReached: false };
   try {
-    return await writeUntilDeadline(
-      { ...client, sizeLimit, isDeletion: write.content === null },
-      write,
+    const isDeletion = write.content === null;
+    return await withRejectionAsCause({ ...client, isDeletion }, (watched) =>
+      writeUntilDeadline(watched, write),
     );
   } catch (error) {
-    // Report a full node only after the write has failed for good, because a node with free space may take over before
-    // the deadline.
-    if (sizeLimit.isReached && error instanceof UpstreamError) throw fullError(error.outcome);
-    throw error;
+    throw error instanceof UpstreamError && isFull(error.cause) ? fullError(error.outcome) : error;
   }
 }
 

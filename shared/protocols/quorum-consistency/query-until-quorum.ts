@@ -1,6 +1,7 @@
 import { backOffAfterNoResponse } from "./back-off.ts";
 import { type Quorum, queryVoters, type VoterQuery } from "./query-voters.ts";
 import {
+  type FailureReason,
   NoAgreement,
   type RoundFailure,
   toRoundFailure,
@@ -22,14 +23,14 @@ export async function queryUntilQuorum<Result extends { readonly kind: string },
   >,
 ): Promise<Decision> {
   const { attempts } = quorum;
-  let reason: RoundFailure["reason"] = "deadline";
+  let failure: FailureReason = { reason: "deadline" };
   for (let polls = 1; ; polls += 1) {
     const { decision: outcome } = await queryVoters(quorum, query);
     if (outcome.kind === "answered") return outcome.decision;
     const isPastDeadline = attempts.deadline.remainingMs() <= 0;
-    reason = updateFailureReason(reason, outcome, isPastDeadline);
+    failure = updateFailureReason(failure, outcome, isPastDeadline);
     if (outcome.isFinal || polls === POLLS_MAX || isPastDeadline) {
-      throw new NoAgreement(reason, "not_applied");
+      throw new NoAgreement(failure.reason, "not_applied", failure.cause);
     }
     await backOffAfterNoResponse(attempts, polls);
   }

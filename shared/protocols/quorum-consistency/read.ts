@@ -152,7 +152,7 @@ export async function readAny(quorum: Quorum, name: string): Promise<ReadRecord>
     if (!(error instanceof NoAgreement)) throw error;
     const { reason } = error;
     const isNodeFailure = reason !== "deadline" && reason !== "subrequest_limit";
-    throw new NoAgreement(isNodeFailure ? "too_few_nodes" : reason, "not_applied");
+    throw new NoAgreement(isNodeFailure ? "too_few_nodes" : reason, "not_applied", error.cause);
   }
 }
 

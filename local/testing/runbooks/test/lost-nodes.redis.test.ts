@@ -111,16 +111,16 @@ rehearse("recovery.md", "Bootstrap", (page) => {
     await keys.set("since-the-export", "lost");
     await Promise.all([gone.loseDisk(), empty(second)]);
 
-    const bootstrap = async () => {
-      const { operation } = await app.json(page.command("bootstrap", { PATTERN }));
-      return () => app.json(page.command("operations", { PATTERN, OPERATION: operation }));
-    };
-    await expect
-      .poll(await bootstrap())
-      .toMatchObject({ state: "running", detail: expect.stringContaining("node-1") });
-    const repeated = await bootstrap();
+    const bootstrap = () => app.json(page.command("bootstrap", { PATTERN }));
+    expect(await bootstrap()).toMatchObject({
+      code: "would_lose_quorum",
+      detail: expect.stringContaining("node-1"),
+    });
     await app.deploy({ REDIS_NODES: redisNodes([await app.startRedis(), second, third]) });
-    await expect.poll(repeated).toMatchObject({ state: "done" });
+    const { operation } = await bootstrap();
+    await expect
+      .poll(() => app.json(page.command("operations", { PATTERN, OPERATION: operation })))
+      .toMatchObject({ state: "done" });
     await expect.poll(() => readKeys(keys)).toEqual({ missing: ALL });
 
     await writeKeys(keys, "new", KEYS.slice(0, 1));

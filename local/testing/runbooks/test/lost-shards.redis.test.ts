@@ -42,7 +42,8 @@ async function statesOf(app: Deployment, page: Procedure): Promise<string[]> {
 }
 
 rehearse("recovery.md", "Promote a replica", (page) => {
-  const failOver = (app: Deployment) => app.json(page.command("failover", { ID: "shard-1" }));
+  const failOver = (app: Deployment) => app.json(page.command(/failover$/, { ID: "shard-1" }));
+  const acceptLoss = (app: Deployment) => app.json(page.command("acceptLoss", { ID: "shard-1" }));
 
   it.for([
     { situation: "a primary that is down", isDown: true, isReplica: true },
@@ -59,7 +60,8 @@ rehearse("recovery.md", "Promote a replica", (page) => {
     }
 
     if (!isReplica) await promoted.call("REPLICAOF", "NO", "ONE");
-    expect(await failOver(app)).toHaveProperty("promoted");
+    if (isDown) expect(await failOver(app)).toMatchObject({ code: "may_lose_writes" });
+    expect(await (isDown ? acceptLoss : failOver)(app)).toHaveProperty("promoted");
     expect(await failOver(app)).toMatchObject({ code: "no_candidate" });
     await expect.poll(() => statesOf(app, page)).toEqual(["up"]);
     await expect.poll(() => readKeys(shards)).toEqual({ old: ALL });

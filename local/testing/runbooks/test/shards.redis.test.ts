@@ -93,7 +93,7 @@ rehearse("databases.md", "Shards", (page) => {
     await app.deploy({ ...mainRedis(await app.startRedis()), REDIS_SHARDS });
     await writeKeys(shardsOf(app), "old");
 
-    const failover = promotion.command("failover", { ID: "shard-1" });
+    const failover = promotion.command(/failover$/, { ID: "shard-1" });
     const lostAtMost = JSON.parse(`{${page.quote(/`("writes".+?)`/)}}`);
     expect(await callKv(app, failover)).toMatchObject({ promoted: "replica-1", lostAtMost });
     await callKv(app, failover);
@@ -135,7 +135,7 @@ rehearse("databases.md", "Replicas", (page) => {
     await primary.loseDisk();
     await primary.start();
     await expect.poll(primary.hasRejectedLogin).toBe(true);
-    const failover = promotion.command("failover", { ID: "shard-1" });
+    const failover = promotion.command("acceptLoss", { ID: "shard-1" });
     expect(await callKv(app, failover)).toMatchObject({ promoted: "replica-1" });
     expect(await readKeys(shardsOf(app))).toEqual(INTACT);
   });
