@@ -14,7 +14,7 @@ import { checkCallbacks } from "../http/hono/callbacks.ts";
 import { runMonitored } from "../http/hono/monitoring-hook.ts";
 import { warnOfFailure } from "../http/log.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
-import { assertMainIsDefault, tenantLookup } from "../http/tenant-option.ts";
+import { tenantLookup } from "../http/tenant-option.ts";
 import { honoEnv } from "../runtime/assert-env.ts";
 import {
   CHECK_TIMEOUT_MS_MAX,
@@ -30,8 +30,8 @@ import {
   type CallerOptions,
   COUNTING_OPTIONS,
   checkCountingOptions,
+  defaultTenant,
   identifyCaller,
-  inheritedTenant,
   parseUnits,
 } from "./http/caller.ts";
 import { warnOfDoubleCharges } from "./http/double-charges.ts";
@@ -188,13 +188,8 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     const ownTenant = findTenant && (await findTenant(c));
     if (ownTenant === null) return rejectUnknownTenant(c);
     const caller = await identifyCaller(c, options);
-    const tenant = ownTenant ?? (access ? undefined : inheritedTenant(c, caller));
+    const tenant = ownTenant ?? (access ? undefined : defaultTenant(c, caller));
     if (tenant === null) return rejectUnknownTenant(c);
-    const isCountedByUser = caller.user !== undefined && caller.apiKey === undefined;
-    if (tenant === undefined && isCountedByUser && !access)
-      assertMainIsDefault(
-        'Pass `tenant` to a rateLimit() by `user`: your lookup, or `() => "main"`.',
-      );
     const key = clientKey(caller);
     const policies = await getPolicies(c);
     const units = parseUnits("cost", await cost(c));

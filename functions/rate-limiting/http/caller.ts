@@ -6,7 +6,7 @@ import type { Context, Env } from "hono";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { describeKind, isKey } from "../../../shared/kernel/key-rule.ts";
 import { checkCallbacks } from "../../http/hono/callbacks.ts";
-import { checkedTenants } from "../../http/tenant-option.ts";
+import { assertMainIsDefault, checkedTenants } from "../../http/tenant-option.ts";
 import type { Client } from "../client-key.ts";
 import { roundUp } from "../round-up.ts";
 
@@ -61,6 +61,20 @@ export async function identifyCaller<E extends Env>(
  */
 export function inheritedTenant(c: Context, { apiKey, user }: Client): string | null | undefined {
   return apiKey === undefined && user === undefined ? undefined : checkedTenants.get(c);
+}
+
+/**
+ * Returns the tenant of a `rateLimit` without the option `tenant`.
+ *
+ * @throws TypeError if a user would be counted in `main`, together with other tenants' users of the same ID
+ */
+export function defaultTenant(c: Context, caller: Client): string | null | undefined {
+  const tenant = inheritedTenant(c, caller);
+  if (tenant === undefined && caller.user !== undefined && caller.apiKey === undefined)
+    assertMainIsDefault(
+      'Pass `tenant` to a rateLimit() by `user`: your lookup, or `() => "main"`.',
+    );
+  return tenant;
 }
 
 /** Validates an id at run time, because an app's variables are often untyped. */
