@@ -16,7 +16,7 @@ import { logFailure } from "../http/log.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import { type Deps, depsFor, missingStore } from "../runtime/deps.ts";
 import { notBound, objectBinding } from "../runtime/durable-object-call.ts";
-import { groupsToWake } from "./consumers/registry.ts";
+import { findWebhooksError, groupsToWake } from "./consumers/registry.ts";
 import { createContextWithStores } from "./http/request-context.ts";
 import { produce } from "./produce.ts";
 
@@ -33,7 +33,10 @@ export const storeSender: TopicSender = {
     if (isolate.redis === null) return missingStore(config, "redis").message;
     if (topics.some(({ instance }) => instance !== config.instance))
       return "Its INSTANCE differs from the caller's. Set the same in both Workers.";
-    if (config.faults.webhooks !== null) return new NotConfigured(config.faults.webhooks).message;
+    for (const to of topics) {
+      const error = findWebhooksError(config, to);
+      if (error !== null) return new NotConfigured(error).message;
+    }
     const needsMonitor = topics.some((to) => groupsToWake(config, to).length > 0);
     return needsMonitor && isolate.objects(MONITOR) === null ? notBound(MONITOR).message : null;
   },

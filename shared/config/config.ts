@@ -33,7 +33,7 @@ import {
 import { readCookieDomain, SESSION_SECRETS, type SessionSecret } from "./session-settings.ts";
 import { type LimitStoreChoice, readLimitStore } from "./store-choice.ts";
 import { readSubrequestLimit } from "./subrequest-limit.ts";
-import { type Webhook, Webhooks } from "./webhooks.ts";
+import { readWebhooks, type Webhook, type WebhooksError } from "./webhooks.ts";
 
 /** Whether a deployment survives the loss of a Redis database: `replicated` needs both REDIS_NODES and REDIS_SHARDS. */
 export type Durability = "replicated" | "single-database";
@@ -66,7 +66,7 @@ export interface ConfigErrors extends StoresConfigErrors {
   readonly corsOrigins: SettingError | null;
   readonly sessionSecrets: SettingError | null;
   readonly sessionOrigins: SettingError | null;
-  readonly webhooks: SettingError | null;
+  readonly webhooks: WebhooksError | null;
 }
 
 /** Lists every unusable setting, whether or not the deployment needs it. */
@@ -92,7 +92,7 @@ export function readConfig(env: Bindings): Config {
   const corsOrigins = textListSetting(env, "CORS_ORIGINS", Origins);
   const sessionSecrets = jsonSetting(env, "SESSION_SECRETS", SESSION_SECRETS);
   const sessionOrigins = textListSetting(env, "SESSION_ORIGINS", SessionOrigins);
-  const webhooks = jsonListSetting(env, "WEBHOOKS", Webhooks);
+  const { webhooks, fault: webhooksFault } = readWebhooks(env);
   return {
     ...stores,
     apiKeys: valueOrNull(apiKeys),
@@ -104,7 +104,7 @@ export function readConfig(env: Bindings): Config {
     cookieDomain: readCookieDomain(env),
     limitStore: readLimitStore(env),
     subrequestLimit: readSubrequestLimit(env),
-    webhooks: valueOrNull(webhooks) ?? [],
+    webhooks,
     durability: isReplicated ? "replicated" : "single-database",
     faults: {
       ...faults,
@@ -113,7 +113,7 @@ export function readConfig(env: Bindings): Config {
       corsOrigins: optionalSettingError(corsOrigins),
       sessionSecrets: requiredSettingError(sessionSecrets),
       sessionOrigins: optionalSettingError(sessionOrigins),
-      webhooks: optionalSettingError(webhooks),
+      webhooks: webhooksFault,
     },
   };
 }

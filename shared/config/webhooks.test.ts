@@ -23,6 +23,16 @@ describe("WEBHOOKS", () => {
     expect(webhooks?.sentence).not.toContain(value);
   });
 
+  it("keeps the entries of other topics and tenants beside a malformed one", ({ expect }) => {
+    const others = [
+      { ...hook, topic: "refunds" },
+      { ...hook, tenant: "blog" },
+    ];
+    const { webhooks, faults } = read(hook, ...others, { ...hook, group: "crm", note: "new" });
+    expect(webhooks).toMatchObject(others);
+    expect(faults.webhooks?.topics).toEqual([{ tenant: "shop", topic: "orders" }]);
+  });
+
   it("rejects two URLs for one group", ({ expect }) => {
     expect(read(hook, { ...hook, url: "https://b.example/" }).faults.webhooks?.sentence).toContain(
       "same",

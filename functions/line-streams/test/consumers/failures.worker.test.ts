@@ -101,6 +101,16 @@ describe("a topic's definition in `consumers`", () => {
     expect((await call("GET", name)).body).toMatchObject({ partitions: 1 });
   });
 
+  it("is not stopped by a malformed webhook of another topic", async ({ expect }) => {
+    const [name, other] = [`defined-${crypto.randomUUID()}`, `other-${crypto.randomUUID()}`];
+    consumers({ [name]: { g() {} } });
+    const WEBHOOKS = JSON.stringify([{ tenant: "test", topic: other, group: "g" }]);
+    const partly = patterns({ ...env, WEBHOOKS }, { tenant: "test" });
+    await expect(partly.topic(other).send(1)).rejects.toMatchObject({ code: "not_configured" });
+    await partly.topic(name).send(1);
+    expect((await call("GET", name)).status).toBe(200);
+  });
+
   it("keeps the partitions of a webhook, for its tenant only", async ({ expect }) => {
     const topic = `defined-${crypto.randomUUID()}`;
     const webhook = { tenant: "test", topic, group: "g", partitions: 2 };
