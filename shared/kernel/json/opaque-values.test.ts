@@ -1,5 +1,6 @@
 import { Readable } from "node:stream";
 import { runInNewContext } from "node:vm";
+import { types } from "@neondatabase/serverless";
 import { describe, it } from "vitest";
 import { jsonValue } from "./opaque-values.ts";
 
@@ -83,9 +84,19 @@ describe("a value for JSON", () => {
     expect(JSON.stringify(jsonValue("value", new Attachment()))).toBe('{"name":"mug.png"}');
   });
 
+  it("can be a Postgres result, with its parsers and an interval of zero", ({ expect }) => {
+    const intervalOid = 1_186;
+    const parse = types.getTypeParser(intervalOid);
+    const result = { rows: [{ overdue: parse("00:00:00") }], _parsers: [parse] };
+    expect(JSON.stringify(jsonValue("value", result))).toBe(
+      '{"rows":[{"overdue":{}}],"_parsers":[null]}',
+    );
+  });
+
   it.for<[what: string, value: unknown]>([
     ["undefined.", undefined],
     ["a function.", () => 1],
+    ["a function at [0].", [() => 1]],
     ["a symbol.", Symbol()],
     ["undefined.", { toJSON() {} }],
     ["NaN.", Number.NaN],
