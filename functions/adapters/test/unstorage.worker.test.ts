@@ -46,6 +46,15 @@ describe.for(Object.entries(TRANSPORTS))("the unstorage driver %s", ([, transpor
     await expect(storage.removeItem("a", options)).rejects.toThrow("no option ifUnchanged");
   });
 
+  it("takes the configuration of a Nitro mount, but no base, which it would ignore", ({
+    expect,
+  }) => {
+    const mount = { driver: "./store-driver.ts", ttl: 60, store: newStore() };
+    expect(storeDriver(mount).options.ttl).toBe(60);
+    const withBase = { ...mount, base: "cache" };
+    expect(() => storeDriver(withBase)).toThrow("no option base");
+  });
+
   it("stores raw bytes, and rejects other raw values", async ({ expect }) => {
     const store = newStore();
     const storage = createStorage({ driver: storeDriver({ store }) });

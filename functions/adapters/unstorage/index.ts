@@ -69,7 +69,8 @@ function workersKvTtl(options: ItemOptions | undefined): number | undefined {
  * const storage = createStorage({ driver: storeDriver({ store: () => patterns(env).store("cache") }) });
  */
 export default function storeDriver(options: StoreDriverOptions): StoreDriver {
-  checkOptions("The unstorage driver", options, ["store", "ttl"]);
+  // Nitro passes a driver the whole configuration of its mount, which names the `driver`.
+  checkOptions("The unstorage driver", options, ["store", "ttl", "driver"]);
   const storeOption = options?.store;
   const store = typeof storeOption === "function" ? storeOption : () => storeOption;
   const raw = () => rawStore(store(), "The unstorage driver's option store");
