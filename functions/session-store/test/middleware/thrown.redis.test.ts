@@ -90,6 +90,30 @@ it("a sign-in is undone if onNoSession throws", async ({ expect }) => {
   });
 });
 
+it("a timeout in front of the check gets no cookie before the sign-in's changes are saved", async ({
+  expect,
+}) => {
+  const [marked, mailed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  let routes: Promise<void> | undefined;
+  const app = new Hono()
+    .use(async (_, next) => {
+      routes = next();
+      await Promise.race([routes, marked.promise]);
+      throw new HTTPException(504);
+    })
+    .all("*", session({ optional: true }), async (c) => {
+      await signInOrThrow(c, { userId: "ann" });
+      c.get("session")?.set("needsCode", true);
+      marked.resolve();
+      await mailed.promise;
+      return c.text("Enter your code");
+    });
+  const response = await openShop(inject("redis")).post(app);
+  mailed.resolve();
+  await routes;
+  expect(response).toMatchObject({ status: 504, cookies: [] });
+});
+
 it("a framework's refusal is known by its shape", ({ expect }) => {
   class H3Error extends Error {
     static __h3_error__ = true;
