@@ -10,12 +10,12 @@
  *    Otherwise a customer could join `main`, where an app keeps its staff.
  */
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
-import { tenancy } from "../../http/tenant-option.ts";
+import { NO_TENANT_REASON, tenancy } from "../../http/tenant-option.ts";
 import { formatCookieDeletion } from "../cookie.ts";
 import { isOfTenant, type RequestCookies } from "../http/domain-cookie.ts";
 import type { Exchange } from "./exchange.ts";
 import { rejectBeforeRoute } from "./rejections.ts";
-import { requestCookieContext, sendCookie } from "./request-session.ts";
+import { openSession, requestCookieContext, sendCookie } from "./request-session.ts";
 
 /**
  * Returns the tenant of a check or sign-in, or null if its lookup has found none.
@@ -33,13 +33,23 @@ export function tenantOf({ tenant }: Pick<Exchange, "tenant">): string | null {
 const OTHER_TENANT =
   'The session cookie belongs to another tenant, so the browser is told to delete it. Sign in again. A session(), withSession or withVisitor without the option `tenant` admits only "main".';
 
-/** Returns false after responding with 401. The session stays valid, but the browser's next request can sign in here. */
+/**
+ * Returns false after responding with 401. The session stays valid, but its cookie is deleted, so that the browser's next
+ * request can sign in here. A lookup that has found no tenant deletes nothing, because it may succeed next time.
+ */
 export function admitCookies(
   exchange: Exchange,
   cookies: RequestCookies,
   tenant: string | null,
 ): boolean {
-  if (cookies.candidates.every(({ cookie }) => isOfTenant(cookie, tenant))) return true;
+  // An outer check may have read a cookie that the request no longer has.
+  const loaded = openSession(exchange);
+  const isOwn = loaded === undefined || loaded.tenant === tenant;
+  if (isOwn && cookies.candidates.every(({ cookie }) => isOfTenant(cookie, tenant))) return true;
+  if (tenant === null) {
+    rejectBeforeRoute(exchange, "no_session", { detail: `${NO_TENANT_REASON}.` });
+    return false;
+  }
   rejectBeforeRoute(exchange, "no_session", { detail: OTHER_TENANT });
   sendCookie(exchange, formatCookieDeletion(requestCookieContext(exchange)), cookies);
   return false;

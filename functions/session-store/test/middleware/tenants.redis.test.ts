@@ -56,7 +56,12 @@ describe.for(Object.entries(DOORS))("the option tenant of %s", ([, door]) => {
     const { annOf, post, isOpen } = fixture();
     const cookie = await annOf("main");
     for (const tenant of [undefined, null, "", "no name"].map((result) => () => result)) {
-      expect((await post(door({ tenant }, who), cookie)).status).toBe(401);
+      // The cookie may be the right tenant's, so the browser keeps it.
+      expect(await post(door({ tenant }, who), cookie)).toMatchObject({
+        status: 401,
+        text: expect.stringContaining("no known tenant"),
+        cookies: [],
+      });
       expect(await post(door({ tenant }, signingIn()))).toMatchObject({
         status: 400,
         text: expect.stringContaining("bad_name"),
@@ -112,6 +117,17 @@ describe("nested middleware", () => {
     expect(await post(app, cookie)).toMatchObject(REJECTED);
     const { data } = (await send("GET /session-store/session", { cookie, tenant: "north" })).json;
     expect(data).toEqual({ note: "secret", before: 1, after: "north" });
+  });
+
+  it("does not pass on the outer's session if a middleware has removed its cookie", async () => {
+    const { annOf, post } = fixture();
+    const app = new Hono()
+      .use(session(NORTH), (c, next) => {
+        c.req.raw = new Request(c.req.raw, { headers: { Origin: ORIGIN } });
+        return next();
+      })
+      .all("*", session(SOUTH), route(who));
+    expect(await post(app, await annOf("north"))).toMatchObject(REJECTED);
   });
 
   it("continues with the session of a sign-in behind the inner", async () => {
