@@ -189,9 +189,14 @@ export class LoadedSession implements CurrentSession {
 
   async #storeChanges(): Promise<SaveFailure | null> {
     const changes = this.changes();
+    const fields = [...this.#changedFields];
     this.#changedFields.clear();
     if (changes.length === 0) return null;
-    const { kind } = await this.#update({ changes });
+    const { kind } = await this.#update({ changes }).catch((error: unknown) => {
+      // Otherwise the next save would succeed without them.
+      for (const field of fields) this.#changedFields.add(field);
+      throw error;
+    });
     switch (kind) {
       case "done":
         return null;

@@ -94,6 +94,23 @@ describe("a failure of Redis", () => {
       );
     },
   );
+
+  it("during save() leaves the changes for the next one", async ({ expect }) => {
+    const { env, send, signedIn } = ownApp(redis);
+    const cookie = await signedIn({ userId: "ann" });
+    const app = new Hono().get("/", session(), async (c) => {
+      const current = c.get("session");
+      current.set("theme", "dark");
+      c.env = { ...env, UPSTASH_REDIS_REST_TOKEN: "wrong" };
+      const first = await current.save().catch(() => "failed");
+      c.env = env;
+      return c.json([first, await current.save()]);
+    });
+    const response = await app.request(ORIGIN, { headers: { Cookie: cookie } }, env);
+    expect(await response.json()).toEqual(["failed", null]);
+    const { data } = (await send("GET /session-store/session", { cookie })).json;
+    expect(data).toEqual({ theme: "dark" });
+  });
 });
 
 describe("signInOrThrow in a route without middleware", () => {
@@ -138,6 +155,18 @@ describe("a front end on another origin", () => {
     }
     expect(log).toContainEqual(expect.stringContaining("SESSION_ORIGINS must be"));
   });
+
+  it.for(["DELETE /session-store/session", "POST /session-store/sessions"])(
+    "is told by %s that SESSION_ORIGINS is malformed",
+    async (route, { expect }) => {
+      const { send } = ownApp(redis, { SESSION_ORIGINS: `${FRONT_END} https://*.shop.test` });
+      const body = { userId: "ann", adopt: true };
+      expect((await send(route, { body, origin: FRONT_END })).json).toMatchObject({
+        status: 503,
+        detail: expect.stringContaining("SESSION_ORIGINS"),
+      });
+    },
+  );
 });
 
 describe("the options of a sign-in", () => {
