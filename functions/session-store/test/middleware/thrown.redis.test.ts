@@ -1,4 +1,5 @@
 /** What becomes of a session's changes when the route throws. */
+import { EventEmitter, once } from "node:events";
 import { Hono } from "hono";
 import { HTTPException } from "hono/http-exception";
 import { describe, inject, it } from "vitest";
@@ -93,23 +94,23 @@ it("a sign-in is undone if onNoSession throws", async ({ expect }) => {
 it("a timeout in front of the check gets no cookie before the sign-in's changes are saved", async ({
   expect,
 }) => {
-  const [marked, mailed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const steps = new EventEmitter();
   let routes: Promise<void> | undefined;
   const app = new Hono()
     .use(async (_, next) => {
       routes = next();
-      await Promise.race([routes, marked.promise]);
+      await Promise.race([routes, once(steps, "marked")]);
       throw new HTTPException(504);
     })
     .all("*", session({ optional: true }), async (c) => {
       await signInOrThrow(c, { userId: "ann" });
       c.get("session")?.set("needsCode", true);
-      marked.resolve();
-      await mailed.promise;
+      steps.emit("marked");
+      await once(steps, "mailed");
       return c.text("Enter your code");
     });
   const response = await openShop(inject("redis")).post(app);
-  mailed.resolve();
+  steps.emit("mailed");
   await routes;
   expect(response).toMatchObject({ status: 504, cookies: [] });
 });
