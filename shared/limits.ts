@@ -3,6 +3,8 @@
 export const LIMITS = {
   keyBytes: 512,
   valueBytes: 262_144,
+  /** The keys or items of one `mset`. */
+  msetKeys: 100,
   /** Kept small because the content type is stored with every copy of a value. */
   contentTypeCharacters: 255,
   /** 366 days. */

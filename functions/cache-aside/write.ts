@@ -12,7 +12,12 @@
  *    have failed.
  */
 
-import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
+import {
+  type Attempts,
+  attemptRead,
+  attemptWrite,
+  type WriteAttempt,
+} from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { warnOfFailure } from "../http/log.ts";
 import { createOutboxScheduler, type OutboxScheduler } from "./outbox-scheduler.ts";
@@ -59,40 +64,64 @@ export async function write(
   change: ItemWrite,
   invalidation: Invalidation,
 ): Promise<WriteOutcome> {
-  const { afterReply, outboxScheduler = createOutboxScheduler() } = context;
   const result = await applyWrite(context, change);
   if (result.kind === "mismatch") return result;
   const { item } = change;
   const { version } = result;
-  const scheduleOutboxRun = () =>
-    outboxScheduler.schedule(
-      context,
-      item.instance,
-      version === null ? undefined : { item, version },
-    );
+  const changes = [{ item, version }];
   if (result.kind === "refused") {
     // A rejected write to a missing item leaves a tombstone, which must be cleaned up.
-    if (version === null && !change.isProbe) scheduleOutboxRun();
+    if (version === null && !change.isProbe) scheduleOutboxRun(context, changes);
     return result;
   }
   if (invalidation === "async") {
-    afterReply((stores) => invalidate(stores, item).then(scheduleOutboxRun));
+    context.afterReply((stores) =>
+      invalidate(stores, [item]).then(() => scheduleOutboxRun(context, changes)),
+    );
     return { ...result, invalidation: "pending" };
   }
+  return (await confirmInvalidation(context, changes))
+    ? { ...result, invalidation: "confirmed" }
+    : { kind: "invalidation_pending", version };
+}
+
+interface Change {
+  readonly item: ItemRef;
+  /** Null if the item did not exist, and still does not. */
+  readonly version: string | null;
+}
+
+/** Removes the old values from the cache. Returns false if Redis has not confirmed that, and keeps trying. */
+export async function confirmInvalidation(
+  context: WriteContext,
+  changes: readonly Change[],
+): Promise<boolean> {
+  const items = changes.map(({ item }) => item);
+  if (items[0] === undefined) return true;
   try {
-    await invalidate(context, item);
+    await invalidate(context, items);
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
     warnOfFailure(
       "cache-aside: a write is stored, but its invalidation is pending",
       error,
-      item.tenant,
+      items[0].tenant,
     );
-    afterReply((stores) => retryInvalidation(stores, item).then(scheduleOutboxRun));
-    return { kind: "invalidation_pending", version };
+    context.afterReply((stores) =>
+      retryInvalidation(stores, items).then(() => scheduleOutboxRun(context, changes)),
+    );
+    return false;
   }
-  scheduleOutboxRun();
-  return { ...result, invalidation: "confirmed" };
+  scheduleOutboxRun(context, changes);
+  return true;
+}
+
+function scheduleOutboxRun(context: WriteContext, changes: readonly Change[]): void {
+  const { outboxScheduler = createOutboxScheduler() } = context;
+  for (const { item, version } of changes) {
+    const confirmed = version === null ? undefined : { item, version };
+    outboxScheduler.schedule(context, item.instance, confirmed);
+  }
 }
 
 async function applyWrite(
@@ -100,24 +129,25 @@ async function applyWrite(
   change: ItemWrite,
 ): Promise<Exclude<ItemWriteResult, { readonly kind: "expired" }>> {
   try {
-    const { reply } = await attemptWrite("postgres", attempts, ({ timeoutMs, expiresAtMs }) => {
-      // A database that scales to zero takes about half a second to wake.
-      const halfRemainingMs = Math.floor(attempts.deadline.remainingMs() / 2);
-      const send = change.isProbe ? probeWrite : writeOrPurge;
-      return send(postgres, change, {
-        timeoutMs: Math.max(timeoutMs, halfRemainingMs),
-        expiresAtMs,
-      });
-    });
+    const send = change.isProbe ? probeWrite : writeOrPurge;
+    const { reply } = await attemptWrite("postgres", attempts, (attempt) =>
+      send(postgres, change, withTimeToWake(attempts, attempt)),
+    );
     // This result is reliable even after a lost response, because Postgres recognizes an applied copy by its operation
     // ID.
     return reply;
   } catch (error) {
     if (error instanceof UpstreamError && error.outcome === "unknown") {
-      afterReply((stores) => invalidate(stores, change.item));
+      afterReply((stores) => invalidate(stores, [change.item]));
     }
     throw error;
   }
+}
+
+/** Extends an attempt's timeout, because a database that scales to zero takes about half a second to wake. */
+export function withTimeToWake({ deadline }: Attempts, attempt: WriteAttempt): WriteAttempt {
+  const halfRemainingMs = Math.floor(deadline.remainingMs() / 2);
+  return { ...attempt, timeoutMs: Math.max(attempt.timeoutMs, halfRemainingMs) };
 }
 
 /** Sends one attempt. An unconditional delete succeeds even on a full database. */
@@ -133,14 +163,17 @@ const writeOrPurge: typeof writeItem = async (postgres, change, attempt) => {
   }
 };
 
-function invalidate({ redis, attempts }: Pick<CacheStores, "redis" | "attempts">, item: ItemRef) {
-  return attemptRead(attempts, (timeoutMs) => invalidateItems(redis, [item], timeoutMs));
+export function invalidate(
+  { redis, attempts }: Pick<CacheStores, "redis" | "attempts">,
+  items: readonly ItemRef[],
+) {
+  return attemptRead(attempts, (timeoutMs) => invalidateItems(redis, items, timeoutMs));
 }
 
 const INVALIDATION_RETRY_MS = 1_000;
 
-/** Retries the invalidation once, after a pause. If that fails too, the outbox row remains. */
-async function retryInvalidation(stores: WriteStores, item: ItemRef): Promise<void> {
+/** Retries the invalidation once, after a pause. If that fails too, the outbox rows remain. */
+async function retryInvalidation(stores: WriteStores, items: readonly ItemRef[]): Promise<void> {
   await stores.attempts.sleep(INVALIDATION_RETRY_MS);
-  await invalidate(stores, item);
+  await invalidate(stores, items);
 }

@@ -18,7 +18,6 @@ import type {
   Op,
   Precondition,
   RecordWritten,
-  Retention,
 } from "../../shared/protocols/records/write-types.ts";
 import {
   locateSlot,
@@ -93,34 +92,6 @@ export async function writeAll(
     await attempts.sleep(Math.max(0, attempts.deadline.remainingMs() - WRITE_EXPIRY_MARGIN_MS));
   }
   return results;
-}
-
-/**
- * `writeAll` for a late retry: probes every key, and writes those that certainly have not been written. A key whose earlier
- * attempt may have been forgotten keeps the rejection of its probe.
- */
-export async function retryAll(
-  context: ShardingContext,
-  session: Session,
-  request: Writes,
-  {
-    probe,
-    wouldRemember,
-  }: {
-    readonly probe: Omit<Writes, "writes">;
-    readonly wouldRemember: (retention: Retention) => boolean;
-  },
-): Promise<ReadonlyMap<string, KeyWriteResult>> {
-  const probed = await writeAll(context, session, { ...request, ...probe });
-  const writes = request.writes.filter(({ member }) => {
-    const result = probed.get(member);
-    return (
-      result?.kind === "decided" &&
-      result.written.kind === "refused" &&
-      wouldRemember(result.written)
-    );
-  });
-  return new Map([...probed, ...(await writeAll(context, session, { ...request, writes }))]);
 }
 
 function isUnknown(written: KeyWriteResult): boolean {

@@ -15,6 +15,7 @@ import { createReadLimit } from "../postgres-read-limit.ts";
 import { DIRECT_READS_MAX, type ReadContext } from "../read.ts";
 import { METRICS_SUBJECT } from "../stats.ts";
 import type { AfterReply, CacheStores } from "../stores.ts";
+import type { WriteContext } from "../write.ts";
 
 /** State shared by the requests of an isolate. No guarantee of the pattern depends on it. */
 type IsolateState = ReturnType<typeof createIsolateState>;
@@ -59,8 +60,13 @@ function createPostgres(deps: Deps, stores: Stores): PostgresPort {
 }
 
 /** Wraps `deps.afterReply` so that background work also receives the stores from `getCacheStores`. */
-export function createAfterReply(deps: Deps): AfterReply {
+function createAfterReply(deps: Deps): AfterReply {
   return (work) => deps.afterReply((stores) => work(getCacheStores(deps, stores)));
+}
+
+export function createWriteContext(deps: Deps): WriteContext {
+  const { outboxScheduler } = getIsolateState(deps);
+  return { ...getCacheStores(deps), afterReply: createAfterReply(deps), outboxScheduler };
 }
 
 export function createReadContext(deps: Deps): ReadContext {

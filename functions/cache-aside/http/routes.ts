@@ -5,6 +5,7 @@ import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { surviveDisconnect } from "../../http/client-disconnect.ts";
 import { type Call, endpoint, withErrorHandler, withPrefix } from "../../http/endpoint.ts";
 import { type RetriedCall, writeUnlessForgotten } from "../../http/key-value/late-retry.ts";
+import { type Batch, handleMset, type KeyResult } from "../../http/key-value/mset.ts";
 import {
   badHeader,
   idempotencyMismatch,
@@ -21,12 +22,14 @@ import type { CacheEntry } from "../entry.ts";
 import { expectMiss } from "../lookup.ts";
 import { listItems, listItemTenants } from "../postgres/item-list.ts";
 import { TOO_MANY_OPS } from "../postgres/items.ts";
+import type { ItemWrites } from "../postgres/write-many.ts";
 import { readItem, readUncached, type Source } from "../read.ts";
 import { readItems } from "../read-many.ts";
 import { invalidateAndCount } from "../redis/cache.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import { readStats } from "../stats.ts";
 import { type Invalidation, type WriteOutcome, write } from "../write.ts";
+import { writeMany } from "../write-many.ts";
 import {
   MGET_MEMORY_ESTIMATE,
   PAGE_MEMORY_ESTIMATE,
@@ -36,12 +39,21 @@ import {
 import { listLoadedRoute, loadedRoutes } from "./custom-loader-routes.ts";
 import { explainOutdatedTables, invalidationPending, reject } from "./problems.ts";
 import {
-  createAfterReply,
   createReadContext,
+  createWriteContext,
   getCacheStores,
   getIsolateState,
 } from "./request-context.ts";
-import { DELETE_ITEM, GET_ITEM, INVALIDATE, LIST_ITEMS, MGET, PUT_ITEM, STATS } from "./schema.ts";
+import {
+  DELETE_ITEM,
+  GET_ITEM,
+  INVALIDATE,
+  LIST_ITEMS,
+  MGET,
+  MSET,
+  PUT_ITEM,
+  STATS,
+} from "./schema.ts";
 
 export const cacheAsideRoutes = withErrorHandler(explainOutdatedTables, [
   endpoint("GET /items", LIST_ITEMS, async (call) => {
@@ -82,6 +94,13 @@ export const cacheAsideRoutes = withErrorHandler(explainOutdatedTables, [
       surviveDisconnect(call.deps, readItems(createReadContext(call.deps), items)),
     );
     return jsonText(serializeItems(ids, result));
+  }),
+  endpoint("POST /mset", MSET, (call) => {
+    const reply = handleMset(call, call.body, {
+      write: (batch) => writeBatch(call, batch),
+      nameOf: ({ id }) => ({ id }),
+    });
+    return surviveDisconnect(call.deps, reply);
   }),
   endpoint("POST /invalidate", INVALIDATE, async (call) => {
     const { redis, attempts } = call.deps;
@@ -132,9 +151,7 @@ async function handleWrite(call: RetriedCall, { method, id, value, invalidate }:
   const { deps } = call;
   const idempotencyKey = call.header("Idempotency-Key");
   const op = await buildOpAsync({ method, idempotencyKey, body: value ?? "" }, deps.newId);
-  const { outboxScheduler } = getIsolateState(deps);
-  const afterReply = createAfterReply(deps);
-  const context = { ...getCacheStores(deps), afterReply, outboxScheduler };
+  const context = createWriteContext(deps);
   const item = toItemRef(call, id);
   try {
     const pendingWrite = writeUnlessForgotten(call, { op, condition }, (sent, isProbe) =>
@@ -148,6 +165,22 @@ async function handleWrite(call: RetriedCall, { method, id, value, invalidate }:
     if (!(error instanceof UpstreamError) || error.storeCode !== TOO_MANY_OPS) throw error;
     return reject("too_many_ops", { outcome: error.outcome });
   }
+}
+
+async function writeBatch(call: Call, batch: Batch<ItemWrites["items"][number]>) {
+  const ids = batch.items.map(({ id }) => id);
+  const results = await withLocalEviction(call, ids, () =>
+    writeMany(createWriteContext(call.deps), { ...toItemRef(call, ""), ...batch }),
+  );
+  return results.map((result): KeyResult => {
+    if (result.kind === "invalidation_pending")
+      return { kind: "failed", outcome: "applied", problem: invalidationPending(call, null) };
+    if (result.kind !== "failed") return result;
+    const { error } = result;
+    const problem =
+      error.storeCode === TOO_MANY_OPS ? reject("too_many_ops") : explainOutdatedTables(error);
+    return { ...result, outcome: error.outcome, problem };
+  });
 }
 
 function toWriteResponse(call: Call, id: string, outcome: WriteOutcome) {

@@ -1,7 +1,9 @@
 import * as z from "zod";
+import { measureJson } from "../../../shared/kernel/json/measure-json.ts";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { LateRetryQuery } from "../../http/key-value/late-retry.ts";
+import { msetBody, msetReply } from "../../http/key-value/mset-schema.ts";
 import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
 import {
   IDEMPOTENCY_KEY,
@@ -15,6 +17,7 @@ import {
   FOREIGN_ID_BYTES_MAX,
   FOREIGN_ID_RULE,
   isForeignId,
+  isUtf8Within,
 } from "../../http/request/utf8-text.ts";
 import { PAGE_BYTES_MAX } from "../postgres/item-list.ts";
 
@@ -106,6 +109,44 @@ export const PUT_ITEM = {
     },
   },
   problems: WRITE_PROBLEMS,
+} as const satisfies EndpointSpec;
+
+function isItemJson(text: string): boolean {
+  if (!isUtf8Within(text, VALUE_BYTES_MAX) || measureJson(text).depth > JSON_DEPTH_MAX)
+    return false;
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+const ITEM_JSON_RULE = `JSON text of at most ${VALUE_BYTES_MAX} bytes, nested at most ${JSON_DEPTH_MAX} deep`;
+
+const ValueJson = z
+  .string()
+  .refine(isItemJson, `must be ${ITEM_JSON_RULE}`)
+  .meta({ description: `The value as ${ITEM_JSON_RULE}. It is stored exactly as written` });
+
+export const MSET = {
+  operation: "cache-aside.mset",
+  summary: "Write up to 100 items with one statement; each write succeeds or fails independently",
+  scope: "write",
+  mutates: true,
+  query: LateRetryQuery,
+  headers: [ITEM_IDEMPOTENCY_KEY],
+  body: msetBody(z.strictObject({ id: Name, valueJson: ValueJson }), ({ id }) => id),
+  // The values are escaped twice on their way to Postgres.
+  bodyCopies: 6,
+  example: { items: [{ id: "docs-example", valueJson: '{"name":"Mug","price":12}' }] },
+  replies: {
+    200: {
+      description:
+        "One item for each id, in the order of the request. After 200 or 201, no read returns an older value",
+      schema: msetReply({ id: Name }),
+    },
+  },
 } as const satisfies EndpointSpec;
 
 export const DELETE_ITEM = {

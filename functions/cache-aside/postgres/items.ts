@@ -93,9 +93,11 @@ const KEYED_WRITES_AFTER_EVICTION_MIN = 127 - UNEXPIRED_WRITES_MAX;
 /**
  * The lock waits for an attempt that is still committing. References the outbox for the same reason as `PURGE_SQL`.
  * Applied writes are evicted in the order of their expiry, so the earliest one shows how far back the item remembers.
+ *
+ * @param id the SQL expression for the item's id
  */
-const PROBE_SQL = `WITH item AS (
-  SELECT ops FROM edge_kv_items WHERE instance = $1 AND tenant = $2 AND id = $3
+export const probeSql = (id: string): string => `WITH item AS (
+  SELECT ops FROM edge_kv_items WHERE instance = $1 AND tenant = $2 AND id = ${id}
     AND NOT EXISTS (SELECT queued_at FROM edge_kv_items_outbox WHERE false)
   FOR SHARE
 ), recent AS (
@@ -117,12 +119,16 @@ FROM (
  */
 export const probeWrite: typeof writeItem = async (postgres, { item, op }, { timeoutMs }) => {
   const parameters = [item.instance, item.tenant, item.id, op.id, op.body];
-  const [row] = await postgres.query(PROBE_SQL, parameters, { timeoutMs });
+  const [row] = await postgres.query(probeSql("$3"), parameters, { timeoutMs });
+  return decodeProbe(row);
+};
+
+export function decodeProbe(row: PostgresRow | undefined): ItemWriteResult {
   if (row?.["kind"] !== null) return decodeWriteResult(row);
   const mayHaveForgotten = Number(row["keyed_writes"]) >= KEYED_WRITES_AFTER_EVICTION_MIN;
   const remembersMs = Number(row["remembers_ms"] ?? 0);
   return { kind: "refused", version: null, isReplayed: false, mayHaveForgotten, remembersMs };
-};
+}
 
 /** Error code (`disk_full`) for a statement that needs more space than the database has left. */
 export const DISK_FULL = "53100";
@@ -167,7 +173,7 @@ export async function purgeItem(
   return row?.["kind"] === "kept" ? null : decodeWriteResult(row);
 }
 
-function decodeWriteResult(row: PostgresRow | undefined): ItemWriteResult {
+export function decodeWriteResult(row: PostgresRow | undefined): ItemWriteResult {
   const version = row?.["at_version"] ?? null;
   const isReplayed = row?.["replayed"] === "t";
   switch (row?.["kind"]) {

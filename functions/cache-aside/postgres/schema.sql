@@ -259,6 +259,66 @@ BEGIN
   END
   $write$;
 
+  -- Writes many items with distinct ids, each as edge_kv_items_write_v5 would. Returns a row for each. If its write
+  -- raised an error that concerns this item alone, the row has only `error_code`, and the other writes are unaffected.
+  CREATE OR REPLACE FUNCTION edge_kv_items_write_many_v1(
+    p_instance text, p_tenant text, p_ids text[], p_values json[], p_op text, p_body text, p_nonce text,
+    p_expires_at_ms bigint, p_if_absent boolean
+  ) RETURNS TABLE (
+    item_id text, kind text, at_version bigint, created boolean, replayed boolean, now_ms bigint, error_code text
+  ) LANGUAGE plpgsql SET enable_seqscan = off SET jit = off SET lock_timeout = '1s' AS $write_many$
+  DECLARE
+    ahead_max_ms CONSTANT bigint := 14000;
+    version_min  CONSTANT bigint := extract(epoch FROM clock_timestamp()) * 1000000;
+    new_ids      text[];
+    item         record;
+  BEGIN
+    -- An item without a row has no earlier writes to check, so all of these are inserted at once. Rows are locked in
+    -- the order of their ids, so that two calls do not deadlock.
+    BEGIN
+      WITH inserted AS (
+        INSERT INTO edge_kv_items (instance, tenant, id, value, version, updated_at)
+          SELECT p_instance, p_tenant, w.id, w.value, greatest(nextval('edge_kv_items_version'), version_min),
+              clock_timestamp()
+            FROM unnest(p_ids, p_values) w (id, value) ORDER BY w.id
+          ON CONFLICT DO NOTHING RETURNING id, version
+      ), queued AS (
+        INSERT INTO edge_kv_items_outbox (instance, tenant, id, version, queued_at)
+          SELECT p_instance, p_tenant, id, version, clock_timestamp() FROM inserted
+          ON CONFLICT (instance, tenant, id) DO UPDATE SET version = EXCLUDED.version
+      )
+      SELECT coalesce(array_agg(id), '{}') INTO new_ids FROM inserted;
+      now_ms := floor(extract(epoch FROM clock_timestamp()) * 1000);
+      IF p_expires_at_ms <= now_ms OR p_expires_at_ms > now_ms + ahead_max_ms THEN
+        RAISE EXCEPTION 'the write has expired';
+      END IF;
+      -- A trigger replaces the inserted versions, so they are known only now.
+      RETURN QUERY UPDATE edge_kv_items i
+        SET ops = jsonb_build_object(p_op, jsonb_build_object(
+          'u', p_expires_at_ms, 'b', p_body, 'n', p_nonce, 'k', 'written', 'v', i.version, 'c', true))
+        WHERE i.instance = p_instance AND i.tenant = p_tenant AND i.id = ANY (new_ids)
+        RETURNING i.id, 'written'::text, i.version, true, false, now_ms, NULL::text;
+    EXCEPTION WHEN OTHERS THEN
+      -- The inserts are undone, and the loop finds out which item the error belongs to.
+      new_ids := '{}';
+    END;
+
+    FOR item IN SELECT * FROM unnest(p_ids, p_values) w (id, value) WHERE w.id <> ALL (new_ids) ORDER BY w.id LOOP
+      BEGIN
+        RETURN QUERY SELECT item.id, w.*, NULL::text FROM edge_kv_items_write_v5(p_instance, p_tenant, item.id,
+          item.value, p_op, p_body, p_nonce, p_expires_at_ms, CASE WHEN p_if_absent THEN 'absent' ELSE 'any' END, NULL) w;
+      EXCEPTION WHEN SQLSTATE 'KV001' OR lock_not_available OR transaction_rollback OR data_exception
+          OR integrity_constraint_violation OR raise_exception THEN
+        RETURN QUERY SELECT item.id, NULL::text, NULL::bigint, false, false, now_ms, SQLSTATE;
+        -- Other writers wait for the rows that this call has locked, so it does not wait a second time.
+        IF SQLSTATE = '55P03' THEN
+          PERFORM set_config('lock_timeout', '1ms', true);
+        END IF;
+      END;
+    END LOOP;
+  END
+  $write_many$;
+
   -- Workers of 0.16.0 call this during a deploy. Its own body would issue versions below those of the new function.
   CREATE OR REPLACE FUNCTION edge_kv_items_write_v4(
     p_instance text, p_tenant text, p_id text, p_value json, p_op text, p_body text, p_nonce text,

@@ -107,7 +107,10 @@ export function locateKey(call: Call, key: string): KeyLocation {
   return { partition: partitionOf(ringKey), key: ringKey };
 }
 
-function toReadItem(key: string, readResults: RingRecord | UpstreamError | undefined): ReadItem {
+export function toReadItem(
+  key: string,
+  readResults: RingRecord | UpstreamError | undefined,
+): ReadItem {
   if (readResults === undefined || readResults instanceof UpstreamError)
     return { key, status: 503 };
   if (readResults.value === null) return { key, status: 404 };

@@ -64,8 +64,13 @@ const ringByConfig = new WeakMap<Config, IsolateRing>();
 /**
  * Creates the ring client for a request.
  * @param bytesMax maximum bytes of values that a node may return for one call. Defaults to the size of recent replies.
+ * @param stores the databases for calls that the response waits for
  */
-export function createRingClient(call: Call, bytesMax?: number): RingClient {
+export function createRingClient(
+  call: Call,
+  bytesMax?: number,
+  stores: Pick<Deps, "redisNamed"> = call.deps,
+): RingClient {
   const { deps } = call;
   const { config, clock, attempts } = deps;
   let ring = ringByConfig.get(config);
@@ -86,7 +91,7 @@ export function createRingClient(call: Call, bytesMax?: number): RingClient {
   const map = known.mapFor(createMapSource(deps), clock);
   const isHanging = (node: string) => databaseOf(node)?.outage.state() === "hanging";
   return {
-    nodes: redisNodes({ keysOf, redisOf: redisIn(deps), timeoutMs, timeoutMaxMs }),
+    nodes: redisNodes({ keysOf, redisOf: redisIn(stores), timeoutMs, timeoutMaxMs }),
     map: { ...map, isDoubtful: (node) => map.isDoubtful(node) || isHanging(node) },
     attempts,
     afterReply: deps.waitUntil,

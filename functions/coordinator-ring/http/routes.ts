@@ -2,6 +2,7 @@
  * @module
  * The HTTP routes of the ring.
  */
+
 import type {
   Rejection,
   StartResult,
@@ -15,6 +16,7 @@ import { watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import { operationReply } from "../../http/long-running-operations.ts";
 import { json } from "../../http/reply.ts";
 import { locateKey, manyKeyRoutes } from "./mget-and-list-routes.ts";
+import { ringMsetRoute } from "./mset-route.ts";
 import { explainRingFault, noRingYet, rejectedOperation } from "./problems.ts";
 import { callCoordinator, createRingClient } from "./request-context.ts";
 import {
@@ -109,7 +111,7 @@ const ringRoutes = [
 ];
 
 export const coordinatorRingRoutes = [
-  ...withErrorHandler(explainRingFault, [...keyRoutes, ...manyKeyRoutes]),
+  ...withErrorHandler(explainRingFault, [...keyRoutes, ...manyKeyRoutes, ringMsetRoute]),
   ...ringRoutes,
 ];
 

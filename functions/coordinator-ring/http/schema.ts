@@ -2,9 +2,11 @@
  * @module
  * The endpoints of the ring: what each one accepts and returns.
  */
+
 import * as z from "zod";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { manyKeysSpecs } from "../../http/key-value/mget-and-list-schema.ts";
+import { msetSpec } from "../../http/key-value/mset-schema.ts";
 import { Key, keyValueSpecs, NO_QUERY } from "../../http/key-value/schema.ts";
 import { operationSpecs } from "../../http/long-running-operations.ts";
 import { LogPageQuery, Name } from "../../http/request/names.ts";
@@ -33,6 +35,14 @@ const MANY_KEYS_SPECS = manyKeysSpecs({
 });
 export const MGET = MANY_KEYS_SPECS.mget;
 export const LIST = MANY_KEYS_SPECS.list;
+
+export const MSET = msetSpec({
+  pattern: "coordinator-ring",
+  replyHeaders: {},
+  writeProblems: { 503: ["overloaded"] },
+  // The text, the parsed values, and the requests to three nodes.
+  writeCopies: 6,
+});
 
 const OBJECT_PROBLEMS = {
   503: ["no_leader", "durable_object_unavailable"],

@@ -2,9 +2,11 @@
  * @module
  * The request and response schemas of each endpoint.
  */
+
 import * as z from "zod";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { manyKeysSpecs } from "../../http/key-value/mget-and-list-schema.ts";
+import { msetSpec } from "../../http/key-value/mset-schema.ts";
 import { Key, keyValueSpecs, Version } from "../../http/key-value/schema.ts";
 import { operationSpecs } from "../../http/long-running-operations.ts";
 import { Name } from "../../http/request/names.ts";
@@ -47,6 +49,14 @@ const MANY_KEYS_SPECS = manyKeysSpecs({
 });
 export const MGET = MANY_KEYS_SPECS.mget;
 export const LIST = MANY_KEYS_SPECS.list;
+
+export const MSET = msetSpec({
+  pattern: "quorum-consistency",
+  replyHeaders: {},
+  writeProblems: { 503: ["overloaded"] },
+  // The text, the parsed values, and the requests to three nodes.
+  writeCopies: 6,
+});
 
 const NODE_PROBLEMS = { 503: ["redis_unavailable", "too_few_nodes"], 504: ["deadline"] } as const;
 

@@ -3,6 +3,7 @@
  * Builds the responses to `mget`, `mset` and listings: the items, each of which reports the result of its own key
  * only, and the cursor of a listing.
  */
+
 import type * as z from "zod";
 import { SLOTS } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { stripTenant } from "../../../shared/redis/keys.ts";
@@ -12,12 +13,13 @@ import {
   type ListReply,
   type ReadItem,
 } from "../../http/key-value/mget-and-list-schema.ts";
+import type { KeyResult } from "../../http/key-value/mset.ts";
+import { DataLost } from "../directory-calls.ts";
 import type { ListPosition, NamePage } from "../list.ts";
 import type { ShardReadResult } from "../read.ts";
 import type { KeyWriteResult } from "../write.ts";
-import type { MsetReply } from "./schema.ts";
+import { explainDataLost, problem } from "./problems.ts";
 
-export type WrittenItem = z.output<typeof MsetReply>["items"][number];
 export type ListItem = z.output<typeof ListReply>["items"][number];
 
 export function toReadItem(key: string, read: ShardReadResult | undefined): ReadItem {
@@ -48,30 +50,21 @@ export function toListItems(
   return { items, next };
 }
 
-export function toWrittenItem(key: string, written: KeyWriteResult | undefined): WrittenItem {
-  switch (written?.kind) {
-    case undefined:
-      return { key, status: 503, outcome: "unknown" };
-    case "lost":
-    case "moving":
-      return { key, status: 503, outcome: written.outcome };
-    case "failed": {
-      const { outcome } = written.error;
-      return { key, status: 503, outcome: outcome === "not_applied" ? outcome : "unknown" };
-    }
+export function toKeyResult(result: KeyWriteResult | undefined): KeyResult {
+  switch (result?.kind) {
     case "decided":
-      return toEvaluatedItem(key, written.written);
+      return result.written;
+    case "failed":
+      return { ...result, outcome: result.error.outcome };
+    case "lost":
+      return { ...result, kind: "failed", problem: explainDataLost(new DataLost(result.outcome)) };
+    default:
+      return {
+        kind: "failed",
+        outcome: result?.outcome ?? "unknown",
+        problem: problem("stale_epoch"),
+      };
   }
-}
-
-function toEvaluatedItem(
-  key: string,
-  written: Extract<KeyWriteResult, { readonly kind: "decided" }>["written"],
-): WrittenItem {
-  if (written.kind === "written") {
-    return { key, status: written.isCreated ? 201 : 200, version: written.version };
-  }
-  return { key, status: written.kind === "mismatch" ? 422 : 503, outcome: "not_applied" };
 }
 
 /**

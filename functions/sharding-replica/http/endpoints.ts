@@ -4,11 +4,11 @@
  */
 
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { LateRetryQuery } from "../../http/key-value/late-retry.ts";
 import { ListReply, MgetBody, MgetReply } from "../../http/key-value/mget-and-list-schema.ts";
+import { msetSpec } from "../../http/key-value/mset-schema.ts";
 import { keyValueSpecs } from "../../http/key-value/schema.ts";
 import { PAGE_END_DESCRIPTION } from "../../http/key-value/skip-empty-pages.ts";
-import { IDEMPOTENCY_KEY, type RequestHeader } from "../../http/request/headers.ts";
+import type { RequestHeader } from "../../http/request/headers.ts";
 import {
   BootstrapBody,
   BootstrapReply,
@@ -19,8 +19,6 @@ import {
   LocateReply,
   MigrationParams,
   MigrationReply,
-  MsetBody,
-  MsetReply,
   ReadQuery,
   ShardBody,
   ShardParams,
@@ -106,26 +104,12 @@ export const MGET = {
   problems: { 400: ["bad_session"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
-export const MSET = {
-  operation: "sharding-replica.mset",
-  summary: "Write up to 100 keys; each write succeeds or fails independently",
-  scope: "write",
-  mutates: true,
-  headers: [SESSION_HEADER, IDEMPOTENCY_KEY],
-  query: LateRetryQuery,
-  body: MsetBody,
-  example: {
-    items: [{ key: "docs-example", valueBase64: "SGVsbG8=", contentType: "text/plain" }],
-  },
-  replies: {
-    200: {
-      description: "One item for each key, in the order of the request",
-      schema: MsetReply,
-      headers: SESSION_RESPONSE_HEADERS,
-    },
-  },
-  problems: { 400: ["bad_session"], ...STORE_PROBLEMS },
-} as const satisfies EndpointSpec;
+export const MSET = msetSpec({
+  pattern: "sharding-replica",
+  headers: [SESSION_HEADER],
+  replyHeaders: SESSION_RESPONSE_HEADERS,
+  writeProblems: { 400: ["bad_session"], ...STORE_PROBLEMS },
+});
 
 export const GET_SHARDS = {
   operation: "sharding-replica.get-shards",

@@ -5,20 +5,13 @@
 
 import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type Call, endpoint, withErrorHandler } from "../../http/endpoint.ts";
-import {
-  buildProbe,
-  checkTime,
-  isLateRetry,
-  missingIdempotencyKey,
-  wouldRemember,
-} from "../../http/key-value/late-retry.ts";
 import { describeKeyFailure, fitIntoResponse } from "../../http/key-value/mget-and-list-schema.ts";
-import { proofOfNoWrite, rejectKey } from "../../http/key-value/problems.ts";
+import { msetRoute } from "../../http/key-value/mset.ts";
+import { rejectKey } from "../../http/key-value/problems.ts";
 import { type ScanResult, skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
-import { notifyWatchers, watchedKeyRoutes } from "../../http/key-value/watch.ts";
+import { watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import type { ErrorReply } from "../../http/problems/problem.ts";
 import { type JsonReply, json } from "../../http/reply.ts";
-import { buildOpAsync } from "../../http/request/idempotency-key.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import { parseSession, Session } from "../consistency-token.ts";
 import { DataLost } from "../directory-calls.ts";
@@ -26,14 +19,14 @@ import { findPage, type ListPosition, type ShardPageRequest, START_POSITION } fr
 import type { UnservedResult } from "../query-shards.ts";
 import { type ReadResults, readAll, type ShardReadResult } from "../read.ts";
 import { NO_VALUES, toMember } from "../redis/records.ts";
-import { type KeyWriteResult, retryAll, writeAll } from "../write.ts";
+import { type KeyWriteResult, writeAll } from "../write.ts";
 import {
   decodeCursor,
   encodeCursor,
   type ListItem,
+  toKeyResult,
   toListItems,
   toReadItem,
-  toWrittenItem,
 } from "./batch-results.ts";
 import { KEY_SPECS, LIST, MGET, MSET } from "./endpoints.ts";
 import { explainDataLost, problem } from "./problems.ts";
@@ -122,56 +115,27 @@ export const shardingReplicaRoutes = withErrorHandler(explainDataLost, [
     const items = fitIntoResponse(keys.map((key) => toReadItem(key, readFor(key))));
     return { ...json({ items }, 200), failedKey: findFailedKey(call, [...reads.values()]) };
   }),
-  endpoint("POST /mset", MSET, async (call) => {
+  msetRoute(MSET, (call) => {
     const session = readSession(call);
     if (session === null) return problem("bad_session");
     const context = createContext(call);
-    const { items } = call.body;
-    const writes = items.map(({ key, ttlMs, ...content }) => ({
-      ...toMember(context.tenant, key),
-      content,
-      ttlMs,
-    }));
-    const callersKey = call.header("Idempotency-Key");
-    const lateRetry = isLateRetry(call);
-    if (lateRetry && callersKey === undefined) return missingIdempotencyKey();
-    // A caller may reuse this Idempotency-Key for a single write to one of these keys, which is a different operation.
-    // The prefix keeps the two apart, because a caller's key cannot contain a space.
-    const idempotencyKey = callersKey === undefined ? undefined : `mset ${callersKey}`;
-    const body = call.bodyText;
-    const op = await buildOpAsync({ method: "PUT", idempotencyKey, body }, call.deps.newId);
-    const request = { writes, op, condition: { kind: "none" } } as const;
-    const pendingWrites = lateRetry
-      ? retryAll(context, session, request, {
-          probe: buildProbe(call, request),
-          wouldRemember: (retention) => wouldRemember(call, retention),
-        })
-      : writeAll(context, session, request);
-    const written = await notifyWatchers(call, items, pendingWrites);
-    setSessionHeaders(call, session, servedBy([...written.values()]));
-    const toItem = ({ key }: { key: string }, index: number) => {
-      const result = written.get(writes[index]?.member ?? "");
-      const item = toWrittenItem(key, result);
-      if (!lateRetry || item.status !== 503) return item;
-      const isBusy = result?.kind === "decided" && result.written.kind === "refused";
-      return {
-        ...item,
-        outcome: "unknown" as const,
-        ...(isBusy && proofOfNoWrite(call, result.written)),
-      };
+    const answered = new Map<string, KeyWriteResult>();
+    return async ({ items, op, condition }) => {
+      const writes = items.map(({ key, ttlMs, ...content }) => ({
+        ...toMember(context.tenant, key),
+        content,
+        ttlMs,
+      }));
+      const written = await writeAll(context, session, { writes, op, condition });
+      for (const [member, result] of written) answered.set(member, result);
+      setSessionHeaders(call, session, servedBy([...answered.values()]));
+      return writes.map(({ member }) => toKeyResult(written.get(member)));
     };
-    const failedKey = findFailedKey(call, [...written.values()]);
-    const results = items.map(toItem);
-    const isUnsettled = lateRetry && results.some(({ status }) => status === 503);
-    return { ...json({ items: results, ...(isUnsettled && checkTime(call)) }, 200), failedKey };
   }),
   ...shardRoutes,
 ]);
 
-function findFailedKey(
-  call: Call,
-  results: readonly (ShardReadResult | KeyWriteResult)[],
-): JsonReply["failedKey"] {
+function findFailedKey(call: Call, results: readonly ShardReadResult[]): JsonReply["failedKey"] {
   if (results.some(({ kind }) => kind === "lost")) {
     return { status: 503, code: "data_lost", error: undefined };
   }

@@ -3,13 +3,9 @@
  * The request and response bodies of the sharded store.
  */
 import * as z from "zod";
-import { TtlMs } from "../../http/key-value/expiry.ts";
 import { ListQuery } from "../../http/key-value/mget-and-list-schema.ts";
-import { ContentType, Key, ValueBase64, Version } from "../../http/key-value/schema.ts";
-import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
+import { Key } from "../../http/key-value/schema.ts";
 import { Name } from "../../http/request/names.ts";
-
-const BATCH_MAX = 100;
 
 export const ReadQuery = z.strictObject({
   read: z.enum(["primary", "replica", "any"]).default("replica").meta({
@@ -19,44 +15,6 @@ export const ReadQuery = z.strictObject({
 });
 
 export const KeysQuery = z.strictObject({ ...ListQuery.shape, ...ReadQuery.shape });
-
-export const MsetBody = z.strictObject({
-  items: z
-    .array(
-      z.strictObject({
-        key: Key,
-        valueBase64: ValueBase64,
-        contentType: ContentType,
-        ttlMs: TtlMs,
-      }),
-    )
-    .min(1)
-    .max(BATCH_MAX)
-    .refine(
-      (items) => new Set(items.map(({ key }) => key)).size === items.length,
-      "must not contain a key twice",
-    )
-    .meta(implicitConstraint({ uniqueItems: true })),
-});
-
-export const MsetReply = z.object({
-  checkedAt: z.int().optional().meta({
-    description:
-      "With `lateRetry`, if an outcome is unknown: the service's time, for `firstSentAt`",
-  }),
-  items: z.array(
-    z.object({
-      key: z.string(),
-      status: z.union([z.literal(200), z.literal(201), z.literal(422), z.literal(503)]),
-      version: Version.optional(),
-      outcome: z.enum(["not_applied", "unknown"]).optional(),
-      remembersMs: z.int().optional().meta({
-        description:
-          "For a busy key with `lateRetry`: no request with this Idempotency-Key was applied in this many milliseconds. If you sent your first attempt more recently than that, counted up to the arrival of this response, it was not applied",
-      }),
-    }),
-  ),
-});
 
 const StoreState = z.object({
   state: z.enum(["up", "down"]).meta({

@@ -27,7 +27,7 @@ type Step<Entry> = readonly HashedLine<Entry>[];
 /** Yields the steps that follow the first `doneLines` lines, a round at a time. */
 export async function* splitIntoRounds<Entry>(
   lines: AsyncIterable<HashedLine<Entry>>,
-  adapter: Pick<PatternAdapter<Entry>, "canSplit" | "sections">,
+  adapter: Pick<PatternAdapter<Entry>, "canSplit" | "recordsPerStep" | "sections">,
   doneLines = 0,
 ): AsyncGenerator<Step<Entry>[]> {
   let round: Step<Entry>[] = [];
@@ -44,7 +44,10 @@ export async function* splitIntoRounds<Entry>(
 
 async function* splitIntoSteps<Entry>(
   lines: AsyncIterable<HashedLine<Entry>>,
-  { canSplit = () => true }: Pick<PatternAdapter<Entry>, "canSplit">,
+  {
+    canSplit = () => true,
+    recordsPerStep = RECORDS_PER_STEP,
+  }: Pick<PatternAdapter<Entry>, "canSplit" | "recordsPerStep">,
   doneLines: number,
 ): AsyncGenerator<HashedLine<Entry>[]> {
   let step: HashedLine<Entry>[] = [];
@@ -52,7 +55,7 @@ async function* splitIntoSteps<Entry>(
   for await (const line of lines) {
     if (line.number <= doneLines) continue;
     const last = step.at(-1);
-    const isFull = step.length >= RECORDS_PER_STEP || characters >= CHARACTERS_MAX;
+    const isFull = step.length >= recordsPerStep || characters >= CHARACTERS_MAX;
     if (last !== undefined && isFull && canSplit(last.entry, line.entry)) {
       yield step;
       [step, characters] = [[], 0];

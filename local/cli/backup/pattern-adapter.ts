@@ -52,6 +52,8 @@ export interface PatternAdapter<Entry> {
     /** Loads what `check` needs from the service. Called at least once before a section's lines are checked. */
     prefetch(name: string): Promise<void>;
   };
+  /** How many lines `write` gets at a time, if not the default of `import-steps.ts`. */
+  readonly recordsPerStep?: number;
   /** Whether a step may end between these two entries. If not, an interrupted import resumes before `entry`. */
   canSplit?(entry: Entry, next: Entry): boolean;
   /**

@@ -12,10 +12,11 @@ import { call, type Service } from "../../../shared/client/call/call.ts";
 import { isSafeToRetry } from "../../../shared/client/call/retry-rules.ts";
 import { WriteInDoubt } from "../../../shared/client/call/write-in-doubt.ts";
 import type { Client } from "../../../shared/client/index.ts";
-import { DEADLINE_MS_MAX } from "../../../shared/client/limits.ts";
+import { DEADLINE_MS_MAX, SERVICE_DEADLINE_MS_MAX } from "../../../shared/client/limits.ts";
 import { requester } from "../../../shared/client/methods/invoke.ts";
 import { type Fetch, pause } from "../../../shared/client/platform/abortable.ts";
 import { clock, random } from "../../../shared/client/platform/platform.ts";
+import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { targetFetch } from "../../command-support/target-fetch.ts";
 import { probeUrl, type SendProbe } from "../target/find-target.ts";
@@ -57,10 +58,16 @@ export function connect(
       const endsAtMs = performance.now() + DEADLINE_MS_MAX;
       const { writeInDoubt = new WriteInDoubt() } = input;
       const mayRetry = isSafeToRetry(route, input.body);
-      const shared = { ...input, writeInDoubt, isResentByCaller: mayRetry };
+      // Giving up early on a busy service would add to its load, because a retry of a batch is twice the work.
+      const patience = isMset(route) && { firstAttemptMs: SERVICE_DEADLINE_MS_MAX };
+      const shared = { ...input, ...patience, writeInDoubt, isResentByCaller: mayRetry };
       let result = await call(service, route, shared);
-      while (hasResponded && result.error?.retryable && mayRetry) {
-        const { outcome, retryAfterMs = 0 } = result.error;
+      while (
+        hasResponded &&
+        mayRetry &&
+        (result.error?.retryable || isBatchUnsettled(route, result.data))
+      ) {
+        const { outcome, retryAfterMs = 0 } = result.error ?? {};
         const pauseMs = Math.max(PAUSE_MS, retryAfterMs);
         if (outcome === "applied" || performance.now() + pauseMs >= endsAtMs) break;
         log(RETRY_NOTICE);
@@ -74,6 +81,17 @@ export function connect(
 
   const service = { url, key, deadlineMs: DEADLINE_MS_MAX, clock, random, fetch };
   return (tenant) => ({ request: requestWith({ ...service, ...(tenant && { tenant }) }) });
+}
+
+const isMset = (route: string) => route.endsWith("/mset");
+
+/** Whether a key of an `mset` may have been written, although its write has not succeeded. */
+export const isUnsettled = ({ outcome = "not_applied" }: { readonly outcome?: string }): boolean =>
+  outcome !== "not_applied";
+
+function isBatchUnsettled(route: string, data: unknown): boolean {
+  const { items } = asRecord(data);
+  return isMset(route) && Array.isArray(items) && items.some(isUnsettled);
 }
 
 /** Finding the API takes several probes. Those after the target's first response are retried too. */

@@ -16,6 +16,7 @@ import {
 import { readLines } from "../read-lines.ts";
 import type { TargetClient } from "../target-client.ts";
 import { checkSize, formatSchemaError, name, strictLineSchema } from "./line-schema.ts";
+import { MSET_RECORDS_PER_STEP, writeWithMset } from "./mset-batches.ts";
 
 const PAGE_SIZE = 500;
 
@@ -56,9 +57,19 @@ export const createItemsAdapter = (
     return adapterOptions.isBackup && data ? `the item ${data.id}` : null;
   },
   identify: ({ id, value }) => [id, JSON.stringify(value)],
+  recordsPerStep: MSET_RECORDS_PER_STEP,
   async write(lines) {
+    const byId = new Map(lines.map((line) => [line.entry.id, line]));
+    const target = {
+      records: "cache-aside items",
+      sizeOf: ({ value }: Item) => Buffer.byteLength(JSON.stringify(value)),
+      send(entries: readonly Item[], ifAbsent: boolean) {
+        const items = entries.map(({ id, value }) => ({ id, valueJson: JSON.stringify(value) }));
+        return client.request("POST /cache-aside/mset", { body: { items, ifAbsent } });
+      },
+    };
     await writeEach(
-      lines,
+      await writeWithMset([...byId.values()], target, adapterOptions),
       ({ id }) => id,
       async ({ id, value }) => {
         const put = {
@@ -67,7 +78,7 @@ export const createItemsAdapter = (
           headers: adapterOptions.isBackup ? { "If-None-Match": "*" as const } : {},
         };
         const { error } = await client.request("PUT /cache-aside/items/{id}", put);
-        return getRejectionUnlessPresent(error, "cache-aside items", adapterOptions);
+        return getRejectionUnlessPresent(error, target.records, adapterOptions);
       },
     );
     return 0;

@@ -17,6 +17,7 @@ import {
 } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
 import { type KeyRecord, parseRecord, serializeRecord } from "./key-record.ts";
+import { MSET_RECORDS_PER_STEP, writeWithMset } from "./mset-batches.ts";
 
 /** Each page is one call, which must finish within the deadline. */
 export const PAGE_SIZE = 500;
@@ -104,7 +105,7 @@ export interface KeyValueTarget extends AdapterOptions {
 export function createKeyValueAdapter(
   client: TargetClient,
   target: KeyValueTarget,
-  writeBatches: BatchWriter = async (lines) => lines,
+  writeBatches: BatchWriter = createMsetWriter(client, target),
 ): PatternAdapter<KeyRecord> {
   const { pattern, store, prefix, isBackup, backupAtMs = Date.now() } = target;
   const calls: KeyValueApi = KEY_VALUE_PATTERNS[pattern](client, store);
@@ -127,6 +128,7 @@ export function createKeyValueAdapter(
       return { lines: data.items.map(serializeItem), next: data.cursor };
     },
     parse: parseRecord,
+    ...(pattern !== "bloom-sstable" && { recordsPerStep: MSET_RECORDS_PER_STEP }),
     identify: ({ key, contentType, value, expiresAtMs }) =>
       (expiresAtMs ?? Infinity) > Date.now()
         ? [key, `${contentType} ${expiresAtMs === null} ${hash("sha256", value)}`]
@@ -154,6 +156,28 @@ export function createKeyValueAdapter(
       return lines.length - liveLines.length;
     },
   };
+}
+
+/** A batch accepts fewer content types than a single write. */
+export const fitsBatch = ({ contentType }: KeyRecord): boolean => /^[ -~]+$/.test(contentType);
+
+export const toBatchItem = ({ key, contentType, value, expiresAtMs }: KeyRecord) => ({
+  key,
+  contentType,
+  valueBase64: Buffer.from(value).toString("base64"),
+  ...toTtl(expiresAtMs),
+});
+
+function createMsetWriter(client: TargetClient, target: KeyValueTarget): BatchWriter {
+  const { pattern } = target;
+  if (pattern === "bloom-sstable") return async (lines) => lines;
+  const sizeOf = (record: KeyRecord) =>
+    fitsBatch(record) ? record.key.length + (4 / 3) * record.value.length : Infinity;
+  const send = (records: readonly KeyRecord[], ifAbsent: boolean) =>
+    client.request(`POST /${pattern}/mset`, {
+      body: { items: records.map(toBatchItem), ifAbsent },
+    });
+  return (lines) => writeWithMset(lines, { records: `keys of ${pattern}`, sizeOf, send }, target);
 }
 
 /** `Kv-Content-Type` overrides `Content-Type`, and carries the types that a header cannot. */

@@ -12,15 +12,14 @@ import { randomUUID } from "node:crypto";
 import { getRejection, type Line, reportKept } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
 import type { KeyRecord } from "./key-record.ts";
-import { type BatchWriter, type KeyValueTarget, toTtl } from "./key-values.ts";
+import { type BatchWriter, fitsBatch, type KeyValueTarget, toBatchItem } from "./key-values.ts";
+import { splitBySize } from "./split-by-size.ts";
 
 /** The size of a batch's operations as JSON. A request holds 1 MiB. */
 const BATCH_BYTES_MAX = 1_000_000;
 /** How often a batch is sent while other writers keep creating its keys. */
 const ATTEMPTS_MAX = 4;
 const LISTED_KEYS_MAX = 1_000;
-/** A batch accepts fewer content types than a single write. */
-const BATCH_CONTENT_TYPE = /^[ -~]+$/;
 /** After these errors of a batch, a restore finds out which of its keys must be written. */
 const CHECK_KEYS_AFTER = ["precondition_failed", "ambiguous", "corrupt", "stalled"];
 
@@ -32,11 +31,9 @@ export function createBatchWriter(client: TargetClient, target: KeyValueTarget):
   /** Once damage has halted compaction for long, a store rejects all batches, but not those single writes. */
   let isStalled = false;
 
-  const toOperation = ({ entry: { key, contentType, value, expiresAtMs } }: Line<KeyRecord>) => {
-    const valueBase64 = Buffer.from(value).toString("base64");
-    const condition = isBackup && { ifAbsent: true };
-    return { put: { key, contentType, valueBase64, ...toTtl(expiresAtMs), ...condition } };
-  };
+  const toOperation = ({ entry }: Line<KeyRecord>) => ({
+    put: { ...toBatchItem(entry), ...(isBackup && { ifAbsent: true }) },
+  });
 
   /** Returns the lines that remain to be written. */
   const writeBatch = async (batch: Lines): Promise<Lines> => {
@@ -62,26 +59,14 @@ export function createBatchWriter(client: TargetClient, target: KeyValueTarget):
   };
 
   return async (lines) => {
-    const fitsBatch = ({ entry }: Line<KeyRecord>) => BATCH_CONTENT_TYPE.test(entry.contentType);
     const sizeOf = (line: Line<KeyRecord>) => Buffer.byteLength(JSON.stringify(toOperation(line)));
-    const rest = lines.filter((line) => !fitsBatch(line));
-    for (const batch of splitBySize(lines.filter(fitsBatch), sizeOf)) {
+    const rest = lines.filter(({ entry }) => !fitsBatch(entry));
+    const fitting = lines.filter(({ entry }) => fitsBatch(entry));
+    for (const batch of splitBySize(fitting, sizeOf, { bytesMax: BATCH_BYTES_MAX })) {
       rest.push(...(await writeBatch(batch)));
     }
     return rest;
   };
-}
-
-function* splitBySize(lines: Lines, sizeOf: (line: Line<KeyRecord>) => number): Generator<Lines> {
-  let [start, bytes] = [0, 0];
-  for (const [at, lineBytes] of lines.map(sizeOf).entries()) {
-    if (bytes + lineBytes > BATCH_BYTES_MAX) {
-      yield lines.slice(start, at);
-      [start, bytes] = [at, 0];
-    }
-    bytes += lineBytes;
-  }
-  yield lines.slice(start);
 }
 
 /**

@@ -1,0 +1,64 @@
+/**
+ * @module
+ * Writes a batch in the ring or the quorum: every key runs the protocol of a single write, and their calls share
+ * pipelines.
+ */
+
+import type { RecordWrite } from "../../../shared/protocols/records/write-types.ts";
+import { inLockstep } from "../../../shared/redis/lockstep.ts";
+import type { AllStores } from "../../runtime/deps.ts";
+import type { Call } from "../endpoint.ts";
+import { withReplyMemory } from "../request/reply-memory.ts";
+import type { ReadItem } from "./mget-and-list-schema.ts";
+import type { Batch, KeyFailure, KeyResult, MsetItem } from "./mset.ts";
+
+/** How much larger than the request the current values may be. It is enough for the largest value. */
+const EXTRA_VALUE_BYTES = 512 * 1024;
+
+interface ReplicatedPattern {
+  /** How many copies of a value are in memory while the nodes agree on it. */
+  readonly copies: number;
+  /** Reads keys as `mget` does. A node omits values beyond `bytesMax`. */
+  read(keys: readonly string[], bytesMax: number): Promise<readonly ReadItem[]>;
+  /** Returns the function that writes one key through these databases. */
+  writer(redisNamed: AllStores["redisNamed"]): (write: RecordWrite) => Promise<KeyResult>;
+  /** @throws the error itself, unless it is a failure of the nodes */
+  toFailure(error: unknown): KeyFailure;
+}
+
+export async function writeReplicated(
+  call: Call,
+  { items, op, condition }: Batch<MsetItem>,
+  pattern: ReplicatedPattern,
+): Promise<readonly KeyResult[]> {
+  const { deps } = call;
+  const write = pattern.writer(inLockstep((name) => deps.redisNamed(name), deps.clock));
+  const writeItem = ({ key, ttlMs, ...content }: MsetItem) =>
+    write({ key, content, op, condition, ...(ttlMs !== undefined && { ttlMs }) }).catch(
+      pattern.toFailure,
+    );
+  if (condition.kind === "none") return await Promise.all(items.map(writeItem));
+
+  // A rejection is stored with the key's record, which takes its whole value through this isolate. A read with a size
+  // limit therefore selects the keys that fit.
+  const bytesMax = call.bodyText.length + EXTRA_VALUE_BYTES;
+  const writeFitting = async () => {
+    const keys = items.map(({ key }) => key);
+    const found = await pattern.read(keys, bytesMax).catch(pattern.toFailure);
+    if ("kind" in found) return { bytes: 0, results: items.map(() => ({ ...found, ...UNSENT })) };
+    let bytes = 0;
+    const pending = items.map(async (item, at): Promise<KeyResult> => {
+      const { status = 503, valueBase64 = "" } = found[at] ?? {};
+      if (status === 503) return UNSENT;
+      if (status === 413 || bytes + valueBase64.length > bytesMax) return { kind: "too_large" };
+      bytes += valueBase64.length;
+      return await writeItem(item);
+    });
+    return { bytes, results: await Promise.all(pending) };
+  };
+  const size = { copies: pattern.copies, sizeOf: ({ bytes }: { bytes: number }) => bytes };
+  return (await withReplyMemory<Awaited<ReturnType<typeof writeFitting>>>(call, size, writeFitting))
+    .results;
+}
+
+const UNSENT = { kind: "failed", outcome: "not_applied" } as const;
