@@ -6,11 +6,13 @@
  * Each header that is read or set is a call into the runtime, and those are the most expensive part of this file.
  */
 import type { Context, MiddlewareHandler } from "hono";
+import { matchedRoutes } from "hono/route";
 import { LOG_SAMPLE_INTERVAL } from "../../shared/config/log-sample.ts";
 import type { StoreUsage } from "../../shared/kernel/store-calls/store-traffic.ts";
 import { clock, type Deps, type DepsFor } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
 import { applyCors, applySessionCors } from "./cors.ts";
+import { getEndpointSpec } from "./hono-routes.ts";
 import { logSample } from "./log.ts";
 import { neededNoStore, ownRequests } from "./metrics/own-calls.ts";
 import { UNMATCHED } from "./metrics/registry.ts";
@@ -42,6 +44,9 @@ export function requestMiddleware(depsFor: DepsFor): MiddlewareHandler<AppEnv> {
     if (url.length > URL_CHARACTERS_MAX) {
       c.res = respond(c, toErrorResult(c, uriTooLong(URL_CHARACTERS_MAX)));
     } else if (typeof deadlineMs !== "number") {
+      // The endpoint decides which origins may read the rejection. A browser corrects its clock from it.
+      const spec = matchedRoutes(c).map(getEndpointSpec).find(Boolean);
+      if (spec) c.set("endpoint", spec);
       c.res = respond(c, toErrorResult(c, deadlineMs));
     } else await next();
 

@@ -28,7 +28,7 @@ export const DEADLINE: RequestHeader = {
   name: "Kv-Deadline-Ms",
   pattern: /^(?:[1-9]\d{0,3}|10000)$/,
   rule: `must be an integer from 1 to ${DEADLINE_MS_MAX}, given once`,
-  description: `How long the caller waits, in milliseconds from the request's arrival. Default ${DEADLINE_MS_DEFAULT}.`,
+  description: `How long the caller waits, in milliseconds from \`Kv-Sent-At\`, or else from the request's arrival. Default ${DEADLINE_MS_DEFAULT}.`,
 };
 
 export const SENT_AT: RequestHeader = {

@@ -72,6 +72,21 @@ describe("browsers of other origins", () => {
     expect(changed.status).toBe(200);
   });
 
+  it("can read why a write with a wrong clock is rejected, and so correct it", async ({
+    expect,
+  }) => {
+    const headers = { Authorization: "", Origin: APP, Cookie: await signedIn(), "Kv-Sent-At": "1" };
+    const late = await shell(bindings).call(`${HERE}/session/cart/pen`, {
+      method: "DELETE",
+      headers,
+    });
+    expect(late.json()).toMatchObject({ code: "not_in_time", outcome: "not_applied" });
+    expect(corsOf(late.headers)).toMatchObject({
+      "access-control-allow-origin": APP,
+      "access-control-allow-credentials": "true",
+    });
+  });
+
   it("get the expected response to their preflight request", async ({ expect }) => {
     const asked = await preflight("/session", "PATCH");
     expect(asked.status).toBe(204);
