@@ -234,6 +234,26 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     expect((await request("PUT /cache-aside/items/{id}", item)).error).toBeUndefined();
   });
 
+  it("`request` returns an error for an idempotency key that would be ignored or soon forgotten", async () => {
+    const name = newName();
+    const path = { store: name, key: name, id: name, policy: name };
+    const request = kv.request as (route: string, input: object) => Promise<{ error?: unknown }>;
+    const items = [{ key: name, valueBase64: "" }];
+    for (const [route, body, detail] of [
+      ["PUT /bloom-sstable/stores/{store}/keys/{key}", "1", "only a minute"],
+      ["DELETE /cache-aside/items/{id}", undefined, "only a minute"],
+      ["POST /sharding-replica/mset", { items }, "only a minute"],
+      ["POST /rate-limiting/policies/{policy}/check", { key: name }, "has no effect"],
+    ] as const) {
+      const { error } = await request(route, { path, body, idempotencyKey: "payment-1" });
+      expect(error).toMatchObject({ code: "bad_header", detail: expect.stringContaining(detail) });
+    }
+    const payment = { path, idempotencyKey: "payment-1" };
+    for (const _ of [1, 2])
+      await request("POST /bloom-sstable/stores/{store}/keys/{key}/increment", payment);
+    expect(await kv.store(name).get(name)).toBe(1);
+  });
+
   it("a number is the same key as its text", async () => {
     const store = kv.store(newName());
     await store.set(7 as never, "seven");

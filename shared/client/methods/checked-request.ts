@@ -1,13 +1,16 @@
 /**
  * @module
  * `kv.request`, with the methods' rules for what the service cannot see: a part of the input that is not sent, a guard
- * that is undefined, and a body that JSON would change.
+ * that is undefined, a body that JSON would change, and an idempotency key that the caller relies on in vain.
  */
 import { asRecord } from "../../kernel/as-record.ts";
 import { jsonValue } from "../../kernel/json/opaque-values.ts";
 import type { TypedCall } from "../call/call-types.ts";
+import { badHeader } from "../call/header-check.ts";
 import { type Input, takesRawBody } from "../call/request.ts";
+import { retryRules } from "../call/retry-rules.ts";
 import type { Route } from "../call/routes.ts";
+import { rejectOwnKey } from "../patterns/key-value/retry-key.ts";
 import { KvError } from "../problem.ts";
 import { type Dispatch, requester } from "./invoke.ts";
 import { anything, CALL_OPTIONS, checkArguments, definition } from "./signature.ts";
@@ -36,6 +39,7 @@ function checkInput(route: Route, input: Input = {}): Input {
   // `import` resends a write with the state of its earlier attempts.
   const { writeInDoubt: _, ...parts } = input;
   checkOptions("request", parts, PARTS);
+  checkIdempotencyKey(route, parts);
   const { query, headers = {}, body } = parts;
   checkGuards(query);
   if (route.startsWith("POST ")) checkGuards(body);
@@ -49,6 +53,16 @@ function checkInput(route: Route, input: Input = {}): Input {
   } catch (error) {
     throw error instanceof TypeError ? badOption(error.message, "bad_body") : error;
   }
+}
+
+function checkIdempotencyKey(route: Route, input: Input): void {
+  if (input.idempotencyKey === undefined) return;
+  const { kind, forgetsWhenBusy, retainsOwnKeys } = retryRules(route);
+  if (kind !== "keyed") {
+    const message = `has no effect on ${route}, so omit it`;
+    throw new KvError(badHeader({ at: "idempotencyKey", message }));
+  }
+  if (forgetsWhenBusy && !retainsOwnKeys) rejectOwnKey(route, input);
 }
 
 function checkGuards(fields: unknown): void {

@@ -31,7 +31,7 @@ describe.for([
     const key = newName();
     const keys = pattern === "store" ? kv.store(key) : kv[pattern];
     const value = method === "PUT" ? "1" : undefined;
-    const input = { ...LATE, path: { store: key, key, id: key }, idempotencyKey: "k" };
+    const input = { ...LATE, path: { store: key, key, id: key }, idempotencyKey: "kv-minute-k" };
     const retry = (body = value) => request(`${method} ${keyPath}`, { ...input, body });
     if (method === "DELETE") await keys.set(key, "old");
     const first = await retry();
@@ -66,7 +66,7 @@ it.for<[Route, unknown]>([
 
 it("a late retry finds a write that was applied after an earlier probe, although the key is busy by now", async () => {
   const key = newName();
-  const input = { ...LATE, path: { key }, body: "1", idempotencyKey: "k" };
+  const input = { ...LATE, path: { key }, body: "1", idempotencyKey: "kv-minute-k" };
   const retry = () => request("PUT /sharding-replica/keys/{key}", input);
   const { data } = await retry();
   await addRejections(key, DEDUP_ENTRIES_MAX - 3);
@@ -79,7 +79,7 @@ it("a late retry of mset writes its quiet keys once, and leaves a busy one alone
   await addRejections(busy, DEDUP_ENTRIES_MAX);
   const body = { items: [quiet, busy].map((key) => ({ key, valueBase64: "MQ==" })) };
   const retry = () =>
-    request("POST /sharding-replica/mset", { ...LATE, body, idempotencyKey: "k" });
+    request("POST /sharding-replica/mset", { ...LATE, body, idempotencyKey: "kv-minute-k" });
   const { data } = await retry();
   expect(data).toMatchObject({ items: [{ status: 201 }, { status: 503, outcome: "unknown" }] });
   expect((await retry()).data).toHaveProperty("items.0", (data as { items: unknown[] }).items[0]);
