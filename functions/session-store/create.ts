@@ -16,7 +16,12 @@
 import { findSecret } from "../../shared/config/signatures.ts";
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
-import { type CallerOperation, createOperation } from "../../shared/kernel/idempotency.ts";
+import {
+  CALLER_RESULT_TTL_MS,
+  type CallerOperation,
+  createOperation,
+  isOwnKey,
+} from "../../shared/kernel/idempotency.ts";
 import { exceededLimit, type Fields } from "./changes.ts";
 import { newToken, type SessionAccess, signCookie, type UnknownSecret } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
@@ -32,7 +37,10 @@ import { deriveInitialToken } from "./tokens.ts";
 /** Maximum time that a deployment takes to roll out a new signing secret to every Worker. */
 const SECRET_ROLLOUT_MS = 10 * 60_000;
 
-/** How long a repeated sign-in with an adopted session's cookie returns the session that adopted it. */
+/**
+ * How long a repeated sign-in with an adopted session's cookie returns the session that adopted it. The caller's own
+ * idempotency key extends this to a day.
+ */
 const ADOPTION_REPLAY_MS = 10 * 60_000;
 
 export interface CreateSessionOptions extends SessionTimeouts {
@@ -90,10 +98,13 @@ export async function createSession(
   const adoptedCookie =
     adopts !== null && accessibleTenants.includes(adopts.tenant) ? adopts : null;
   const caller = toCallerOperation(options, adoptedCookie);
+  const replayMs = isOwnKey(options.idempotencyKey ?? undefined)
+    ? CALLER_RESULT_TTL_MS
+    : ADOPTION_REPLAY_MS;
   const operation =
     adoptedCookie === null
       ? createOperation(context.newId(), caller, () => fingerprint(options))
-      : { ...createOperation(context.newId(), caller, () => "-"), resultTtlMs: ADOPTION_REPLAY_MS };
+      : { ...createOperation(context.newId(), caller, () => "-"), resultTtlMs: replayMs };
   const publicId = context.newId();
   const randomToken = newToken(context);
   const deriveToken = (secret: string, nonce: string) =>

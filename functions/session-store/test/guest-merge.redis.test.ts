@@ -155,6 +155,24 @@ describe("a retried sign-in of a guest", () => {
     expect(await create({ adopts: old })).toMatchObject({ isAdopted: false, isReplay: false });
   });
 
+  it.for([
+    [null, 10],
+    ["kv-minute-1", 10],
+    ["sign-in-1", 24 * 60],
+  ] as const)(
+    "with the key %s is recognized for %i minutes",
+    async ([idempotencyKey, minutes], { expect }) => {
+      const old = await guest();
+      await create({ adopts: old, idempotencyKey });
+      const redis = fixture.inspect();
+      const [key] = (await redis.command([
+        "KEYS",
+        `*adoptions*${opened(old).publicId}*`,
+      ])) as string[];
+      expect(Math.round(Number(await redis.command(["PTTL", `${key}`])) / 60_000)).toBe(minutes);
+    },
+  );
+
   it("finds the cart although the first response was lost", async ({ expect }) => {
     const userId = newUser();
     const old = await guest({ data: [["a", "1"]] });
