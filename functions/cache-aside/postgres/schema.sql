@@ -319,7 +319,8 @@ BEGIN
   END
   $write_many$;
 
-  -- Workers of 0.16.0 call this during a deploy. Its own body would issue versions below those of the new function.
+  -- Tables from before format 22 come with this function. Its own body would store a version below the item's last one,
+  -- and the outbox would then drop a pending invalidation. Dropping it would make its callers create that body again.
   CREATE OR REPLACE FUNCTION edge_kv_items_write_v4(
     p_instance text, p_tenant text, p_id text, p_value json, p_op text, p_body text, p_nonce text,
     p_expires_at_ms bigint, p_only_if text, p_only_version text,
