@@ -6,6 +6,7 @@ import { clientOf, newName } from "../../library/test/transports.ts";
 
 const kv = clientOf();
 const LATE = { query: { lateRetry: "true" } } as const;
+const RETRY = { idempotencyKey: "kv-minute-k" };
 const PATTERNS = [
   ["ring", "coordinator-ring"],
   ["quorum", "quorum-consistency"],
@@ -67,7 +68,7 @@ describe.for(PATTERNS)("mset of kv.%s", ([name, pattern]) => {
   ] as const)("applies nothing twice in %s", async ([, firstInput, retryInput]) => {
     const keys = [newName(), newName(), newName()] as const;
     await kv[name].set(keys[0], "old");
-    const input = { ifAbsent: true, idempotencyKey: "k" };
+    const input = { ifAbsent: true, ...RETRY };
     const first = await mset(pattern, keys, { ...input, ...firstInput });
     expect(statusesOf(first)).toEqual([412, 201, 201]);
     await kv[name].delete(keys[1]);
@@ -78,8 +79,8 @@ describe.for(PATTERNS)("mset of kv.%s", ([name, pattern]) => {
 
   it("writes the other keys if one has seen the idempotency key with another body", async () => {
     const keys = [newName(), newName()] as const;
-    await mset(pattern, [keys[0]], { idempotencyKey: "k" });
-    expect(statusesOf(await mset(pattern, keys, { idempotencyKey: "k" }))).toEqual([422, 201]);
+    await mset(pattern, [keys[0]], RETRY);
+    expect(statusesOf(await mset(pattern, keys, RETRY))).toEqual([422, 201]);
   });
 });
 
