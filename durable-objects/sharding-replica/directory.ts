@@ -205,7 +205,10 @@ export class Directory {
    * Promotes the replica with the newest data to the shard's primary. A running migration waits until the promotion
    * has finished.
    */
-  async promote(shard: string, { acceptLoss = false } = {}): Promise<FailoverReply> {
+  async promote(
+    shard: string,
+    { acceptLoss = false }: { readonly acceptLoss?: boolean } = {},
+  ): Promise<FailoverReply> {
     const reply = await this.map();
     if (reply.kind === "data_lost") return reply;
     return await this.#serialized(async () => {
