@@ -270,7 +270,7 @@ describe("llms.txt", () => {
     const blocks = page.matchAll(/^```ts\n((?:interface|\/\/|import type) .*?)^```$/gms);
     const checks = `
       export const policies = (given: InlinePolicies) => real.rateLimit({ policies: given });
-      export const rotate = (of: sessions.CurrentSession, why: RotationReason) => of.rotateOrThrow(why);
+      export const rotate = (of: sessions.CurrentSession, why: Parameters<CurrentSession["rotateOrThrow"]>[0]) => of.rotateOrThrow(why);
       export const test = (options: TestAppOptions, user: TestSignIn) => testing.createTestApp(options).signIn(user);
       export const problem = (error: library.KvError): Problem => error.problem;
       export const kv = (given: Kv) => [given.lock, given.limiter, session, consumers, tooling, rateLimit, createTestApp];`;

@@ -24,7 +24,7 @@ const { options, operands } = readCommandLine({
     },
     merge: {
       kind: "flag",
-      help: "with --all: also restore into data that is in use. Live values stay, and deleted records come back",
+      help: "with --all: also restore into data that is in use. Live keys keep their values, and deleted records come back",
     },
     replace: {
       kind: "flag",
