@@ -91,7 +91,13 @@ const ringRoutes = [
     );
   }),
   endpoint("POST /bootstrap", BOOTSTRAP, async (call) => {
-    return operationResponse(await callCoordinator(call.deps, async (stub): Promise<StartResult> => await stub.bootstrap(), ALL_NODES_TIMEOUT_MS));
+    return operationResponse(
+      await callCoordinator(
+        call.deps,
+        async (stub): Promise<StartResult> => await stub.bootstrap(),
+        ALL_NODES_TIMEOUT_MS,
+      ),
+    );
   }),
   endpoint("POST /recover", RECOVER, async (call) => {
     const { deps } = call;
