@@ -10,7 +10,7 @@ const opUntil = (untilMs: number, id: string): KnownOp => {
 describe("the stored results of a flushed log", () => {
   it("are all saved, even if the earliest expire in the meantime", async ({ expect }) => {
     const rows = new OpRows(nodeSql());
-    rows.keep([opUntil(10, "before")], []);
+    rows.keep([opUntil(10, "before")]);
     const ops = Array.from({ length: 501 }, (_, at) => opUntil(at < 500 ? 10 : 20, `w${at}`));
     const copied = await rows.copy(ops, async () => void rows.forget(15));
     rows.replace(copied);
@@ -38,8 +38,8 @@ describe("the cleanup of results", () => {
   it("deletes a burst of rejections in steps", ({ expect }) => {
     const sql = nodeSql();
     const rows = new OpRows(sql);
-    for (let at = 0; at < 1_500; at += 1) rows.keep([opUntil(10, `w${at}`)], []);
-    rows.keep([opUntil(30, "live")], []);
+    for (let at = 0; at < 1_500; at += 1) rows.keep([opUntil(10, `w${at}`)]);
+    rows.keep([opUntil(30, "live")]);
     const step = () => [rows.forget(20), sql.all("SELECT 1 FROM ops").length];
     expect([...step(), ...step()]).toEqual([true, 501, false, 1]);
   });
@@ -48,9 +48,9 @@ describe("the cleanup of results", () => {
     const sql = nodeSql();
     const rows = new OpRows(sql);
     const ids = ["first", "second", "last"];
-    rows.keep(
-      [],
+    rows.keepLasting(
       ids.map((id) => opUntil(30, id)),
+      1,
     );
     // Moves the last batch to number 1,000,001.
     sql.run("UPDATE batches SET rowid = 2000001 + copy WHERE name = 'last'");

@@ -1,7 +1,8 @@
 /**
  * @module
  * Persists the operation IDs and results of recent writes, so that retries are still recognized after a restart.
- * Batches and increments with the caller's own Idempotency-Key are retained longer, and are looked up by that key.
+ * Batches and increments with the caller's own Idempotency-Key are retained longer, and are looked up by that key. These
+ * are the "idempotency records", which a backup includes.
  *
  * The results of a write group are serialized together into the group's log row, because a separate row would cost as
  * much as the write itself. The table `ops` holds the results of groups that have no log row, or whose log rows have
@@ -15,6 +16,7 @@ import {
 } from "../../../shared/protocols/records/write-conditions.ts";
 import { Corrupt, type CorruptLocation } from "../corruption.ts";
 import { lacksChecksum } from "../migrations.ts";
+import type { IdempotencyRecord, RecordChanges } from "../write-types.ts";
 import { checksummedText, isIntact, parseChecksummedText } from "./checksummed-text.ts";
 import { MIRRORED_COLUMNS, MirroredRows } from "./mirrored-rows.ts";
 import type { Sql } from "./sql.ts";
@@ -34,6 +36,27 @@ const READ_PAGE_SIZE = 10;
 const COPY_BATCH_SIZE = 500;
 /** No row is retained this long, so a row with a later expiry must be damaged. */
 const RETENTION_MS_MAX = 48 * 60 * 60_000;
+/** The space that an idempotency record takes at most, with both rows and their index. */
+export const RECORD_BYTES = 1_000;
+export const RECORDS_PER_PAGE = 1_000;
+/** The form of a record's ID and fingerprint. */
+export const RECORD_HASH: RegExp = /^[\w-]{1,64}$/;
+/** No request has this fingerprint, so a resend of a write whose record is damaged fails, also after a restore. */
+const DAMAGED_RECORD = { fingerprint: "damaged", result: "0" };
+
+export interface RecordPage {
+  readonly records: readonly IdempotencyRecord[];
+  /** The records are those of the writes up to this sequence number. */
+  readonly sequence: number;
+  /** Where the next page starts. Null on the last page. */
+  readonly after: string | null;
+}
+
+/** A moment in the store's history. */
+interface Moment {
+  readonly sequence: number;
+  readonly nowMs: number;
+}
 
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS ops (place INTEGER PRIMARY KEY, until_ms INTEGER NOT NULL, known TEXT NOT NULL);
@@ -72,11 +95,49 @@ export class OpRows {
     });
   }
 
-  keep(ops: readonly KnownOp[], batches: readonly KnownOp[]): void {
+  keep(ops: readonly KnownOp[]): void {
     if (ops.length > 0) this.#insert(ops, latestExpiryMs(ops));
-    for (const op of batches) {
-      this.batches.put({ name: op.id, text: opsText([op]) }, op.untilMs);
+  }
+
+  /** @param sequence that of the commit, which tells the snapshots that have these writes from those that lack them */
+  keepLasting(ops: readonly KnownOp[], sequence: number): void {
+    for (const op of ops) {
+      this.batches.put({ name: op.id, text: opsText([op]), sequence }, op.untilMs);
     }
+  }
+
+  /** Lists idempotency records, oldest first, so that restored ones expire and are evicted in the same order. */
+  list({ after, sequence, nowMs }: Moment & { readonly after: string }): RecordPage {
+    const pageSize = RECORDS_PER_PAGE * ROWS_PER_BATCH;
+    const rows = this.#sql.all<{ place: string; name: string; until_ms: number }>(
+      `SELECT CAST(rowid AS TEXT) AS place, name, until_ms FROM batches
+        WHERE rowid > CAST(? AS INTEGER) ORDER BY rowid LIMIT ${pageSize}`,
+      after,
+    );
+    const expiries = new Map(rows.map(({ name, until_ms }) => [name, until_ms]));
+    const records = [...expiries].flatMap(([id, untilMs]): IdempotencyRecord[] => {
+      const found = this.batches.find(id, nowMs);
+      if (found instanceof Corrupt)
+        return RECORD_HASH.test(id) ? [{ id, ...DAMAGED_RECORD, untilMs }] : [];
+      const [op] = parseOps(found?.text ?? "");
+      if (!op?.version || op.effect === "refused") return [];
+      // A row without a sequence number belongs to a batch, whose version is that number.
+      if ((found?.sequence ?? Number(op.version)) > sequence) return [];
+      return [{ id, fingerprint: op.body, result: op.version, untilMs: op.untilMs }];
+    });
+    return { records, sequence, after: rows[pageSize - 1]?.place ?? null };
+  }
+
+  change({ remove, add }: RecordChanges, { sequence, nowMs }: Moment): void {
+    this.#sql.atomically(() => {
+      const statement = `DELETE FROM batches
+        WHERE name = ?1 AND EXISTS (SELECT 1 FROM batches WHERE name = ?1 AND until_ms = ?2)`;
+      for (const { id, untilMs } of remove) this.#sql.run(statement, id, untilMs);
+      for (const { id, fingerprint: body, result: version, untilMs } of add) {
+        if (untilMs < nowMs || this.batches.find(id, nowMs) !== null) continue;
+        this.keepLasting([{ id, body, nonce: "", untilMs, effect: "updated", version }], sequence);
+      }
+    });
   }
 
   /**

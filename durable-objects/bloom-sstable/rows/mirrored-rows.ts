@@ -20,6 +20,8 @@ const CHECK_PAGE_SIZE = 1_000;
 interface NamedText {
   readonly name: string;
   readonly text: string;
+  /** The store's sequence number when the text was saved. A row may lack it. */
+  readonly sequence?: number;
 }
 
 interface MirroredTable {
@@ -49,6 +51,12 @@ export class MirroredRows {
    * Expired rows are deleted in steps, so they may linger.
    */
   get(name: string, nowMs: number): string | Corrupt | null {
+    const found = this.find(name, nowMs);
+    return found === null || found instanceof Corrupt ? found : found.text;
+  }
+
+  /** Like `get`, but returns everything that was saved. */
+  find(name: string, nowMs: number): NamedText | Corrupt | null {
     const rows = this.#sql.all<{ known: string; is_expired: number }>(
       `SELECT known, ${IS_EXPIRED} AS is_expired FROM ${this.table} WHERE name = ?2`,
       nowMs,
@@ -59,7 +67,7 @@ export class MirroredRows {
     let isLost = false;
     for (const { known } of rows) {
       const namedText = decodeSingleCopy<NamedText>(known);
-      if (namedText?.name === name) return namedText.text;
+      if (namedText?.name === name) return namedText;
       isLost ||= namedText === null;
     }
     return isLost

@@ -22,7 +22,7 @@ const INDEXES_BYTES_MAX = 8 * 1_024 * 1_024;
 const INDEX_OVERHEAD_BYTES = 1_000;
 
 const TABLE_MISSING =
-  "the table is missing; if it is in R2, restore the SSTABLES binding to its bucket instead of importing a backup or dropping the damage";
+  "the table is missing; if it is in R2, restore the SSTABLES binding to its bucket instead of dropping the damage";
 const TABLE_TOO_NEW = "a later version of the software wrote this table";
 
 /** A table's index and bloom filter, which are read before any of its blocks. */

@@ -120,7 +120,7 @@ class Fixture {
     expect([tables.includes("wal"), files > 0, isListed]).toEqual([true, true, true]);
   }
 
-  destroy = () => this.object.destroy(this.#name);
+  destroy = () => this.object.erase(this.#name, { dropsMessages: false });
 
   runAlarm = async () => {
     const atMs = await this.storage.getAlarm();

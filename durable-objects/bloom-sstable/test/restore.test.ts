@@ -1,21 +1,23 @@
 import { expect, it } from "vitest";
 import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
-import { restoreVersion } from "../../../shared/protocols/records/restore-version.ts";
+import { sequenceAt } from "../../../shared/protocols/records/store-sequence.ts";
 import { Corrupt } from "../corruption.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import { ByteWriter } from "../table/byte-writer.ts";
 import { withChecksum } from "../table/checksum.ts";
-import { sequenceAt } from "../write/sequence-numbers.ts";
 import { damage, readResult } from "./filled-store.ts";
 import { TestStore, type TestStoreOptions } from "./store.ts";
 
 const BACKUP_AT_MS = 1_800_000_000_000;
 
-const restore = (store: TestStore, key: string) =>
-  store.write({
+const restore = (store: TestStore, key: string, backupSequence = sequenceAt(BACKUP_AT_MS, 0)) =>
+  store.lsm.write({
     key,
-    text: "backup",
-    condition: { kind: "version", version: restoreVersion(BACKUP_AT_MS) },
+    content: { type: "text/plain", value: new Uint8Array(Buffer.from("backup")) },
+    op: { id: crypto.randomUUID(), body: "", nonce: "" },
+    condition: { kind: "absent" },
+    backupSequence,
+    expiresAtMs: store.lsm.nowMs + 10_000,
   });
 
 function createStore(options: Partial<TestStoreOptions> = {}) {
@@ -70,13 +72,16 @@ it("is the only conditional write that replaces a damaged key", async () => {
   expect(await restore(store, "a")).toMatchObject({ kind: "written" });
 });
 
-it.for([
-  ["a delete", null, restoreVersion(BACKUP_AT_MS)],
-  ["a write with a malformed version", "new", `${restoreVersion(BACKUP_AT_MS)}x`],
-] as const)("does not take %s for a restore", async ([, text, version]) => {
+it("tells the last write of the backup from the next one, within one millisecond", async () => {
   const { store } = createStore();
-  const written = await store.write({ key: "a", text, condition: { kind: "version", version } });
-  expect(written).toMatchObject({ kind: "refused" });
+  await addTable(store, "before", "readable");
+  const { sequence } = store.lsm.internals.state;
+  await addTable(store, "behind", "readable");
+  for (const key of ["before", "behind"]) await store.put(key, "lost");
+  await store.lsm.flush();
+  await damageBlock(store);
+  for (const key of ["before", "behind"]) await restore(store, key, sequence);
+  expect([await store.get("before"), await store.get("behind")]).toEqual(["backup", "readable"]);
 });
 
 it.for([false, true])(
@@ -129,7 +134,7 @@ it("prefers a readable value that is newer than the backup, and keeps its expiry
   expect(await store.get("a")).toBeNull();
 });
 
-it("saves a current value that only the cache still has, even if the export ended after it was written", async () => {
+it("saves a current value that only the cache still has, even if it is older than the backup", async () => {
   const { store } = createStore();
   await addTable(store, "a", "outdated");
   await addTable(store, "a", "cached");

@@ -69,7 +69,7 @@ describe("a resent write", () => {
     const others = Array.from({ length: CALLER_OPS_MAX }, (_, at): KnownOp => {
       return { ...op, id: `${at}`, untilMs: START_MS + 70_000, effect: "updated", version: "1" };
     });
-    first.lsm.internals.rows.ops.keep(others, []);
+    first.lsm.internals.rows.ops.keep(others);
     const { lsm } = first.restarted();
     const replies = [await lsm.write(mine), await lsm.write({ ...mine, op: { ...op, id: "new" } })];
     expect(replies).toMatchObject(Array(2).fill({ kind: "refused", mayHaveForgotten: true }));

@@ -27,6 +27,12 @@ export const CALLER_OPS_MAX = 20_000;
 const UNSORTED_OPS_MAX = 20_000;
 const OP_BYTES = 320;
 
+/**
+ * The nonce of a result that is also an idempotency record. Only the record counts, because a restore may remove it. The
+ * copy protects retries after a rollback to 0.16.0, which has no records of increments.
+ */
+export const COPY_NONCE = "copy";
+
 export class IdempotencyCache implements MemoryHolder {
   readonly #account: MemoryAccount;
   /**
@@ -67,8 +73,8 @@ export class IdempotencyCache implements MemoryHolder {
   /** Returns the cached result that applies to `op`, if any. */
   get(op: Op): KnownOp | undefined {
     const byId = this.#workerOps.get(op.id) ?? this.#callerOps.get(op.id);
-    if (byId !== undefined && isReplay(byId, op)) return byId;
-    return this.#callerOps.get(rejectionKey(op));
+    const found = byId && isReplay(byId, op) ? byId : this.#callerOps.get(rejectionKey(op));
+    return found?.nonce === COPY_NONCE ? undefined : found;
   }
 
   add(op: KnownOp): void {

@@ -5,17 +5,25 @@
  */
 import { isConditionMet } from "../../../shared/protocols/records/write-conditions.ts";
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
-import type { Increment, StoreBatch, StoreIncrement, StoreWrite } from "../write-types.ts";
+import type {
+  Increment,
+  RecordChanges,
+  StoreBatch,
+  StoreIncrement,
+  StoreWrite,
+} from "../write-types.ts";
 import { applyIncrement } from "./increment.ts";
-import { asRestore } from "./restore.ts";
 
-export function needsData(write: StoreWrite | StoreIncrement | StoreBatch): boolean {
+export function needsData(
+  write: StoreWrite | StoreIncrement | StoreBatch | RecordChanges,
+): boolean {
+  if ("add" in write) return write.add.length === 0;
   if ("operations" in write) {
     const { operations, increments = [], checks = [] } = write;
     return [...operations, ...checks].some(needsKey) || increments.some(needsCounter);
   }
   if ("by" in write) return needsKey(write) || needsCounter(write);
-  return needsKey(asRestore(write)?.write ?? write);
+  return needsKey(write);
 }
 
 const needsKey = ({ condition }: { readonly condition?: Precondition }) =>

@@ -4,33 +4,14 @@
  * one atomic step, or it could overwrite a write that came in between. No other conditional write may do so, because a
  * damaged key is not known to be absent.
  */
-import { parseRestoreVersion } from "../../../shared/protocols/records/restore-version.ts";
 import { tablesFor } from "../compaction/levels.ts";
 import { Corrupt } from "../corruption.ts";
-import type { SizeSettings } from "../size-settings.ts";
 import type { KeyLookup, StoreState } from "../store-state.ts";
 import { isLive, Lost, type StoreEntry } from "../table/entry.ts";
-import type { StoreWrite } from "../write-types.ts";
-import { isWrittenAfter } from "./sequence-numbers.ts";
-
-export interface Restore {
-  readonly write: StoreWrite;
-  /** When the backup was created. */
-  readonly backupAtMs: number;
-}
-
-/** Returns null for any other write. */
-export function asRestore(write: StoreWrite): Restore | null {
-  const { condition, content } = write;
-  if (condition.kind !== "version" || content === null) return null;
-  const backupAtMs = parseRestoreVersion(condition.version);
-  if (backupAtMs === null) return null;
-  return { write: { ...write, condition: { ...condition, kind: "absent" } }, backupAtMs };
-}
+import type { StoreRestore, StoreWrite } from "../write-types.ts";
 
 interface RestoreDeps {
   readonly state: StoreState;
-  readonly settings: SizeSettings;
   readonly nowMs: number;
 }
 
@@ -39,20 +20,19 @@ interface RestoreDeps {
  * newer than the backup, that value is written instead: an unreadable table makes every key in its range damaged, even
  * those it never had.
  *
- * @throws Corrupt if the table may be intact, and only this deployment cannot read it
+ * @throws Corrupt if the table may be intact, and only this deployment cannot read it, as with the wrong R2 bucket
  */
 export async function prepareRestore(
-  { write, backupAtMs }: Restore,
-  deps: RestoreDeps,
+  write: StoreRestore,
+  { state, nowMs }: RestoreDeps,
 ): Promise<{ readonly write: StoreWrite; readonly lookup: KeyLookup }> {
-  const { state, nowMs } = deps;
   const { generation } = state;
-  const found = await state.pins.during(() => findReadable(write.key, deps));
+  const found = await state.pins.during(() => findReadable(write.key, state));
   const { entry, isDamaged, isCurrent } = found;
   if (!isDamaged) return { write, lookup: { entry, generation } };
   const lookup = { entry: null, generation, isDamaged };
   if (!entry?.content || !isLive(entry, nowMs)) return { write, lookup };
-  if (!isCurrent && !isWrittenAfter(entry, backupAtMs)) return { write, lookup };
+  if (!isCurrent && entry.sequence <= write.backupSequence) return { write, lookup };
   const { type, value, untilMs } = entry.content;
   const ttlMs = untilMs === undefined ? undefined : untilMs - nowMs;
   // Copied, because a view would keep its whole block in memory.
@@ -60,7 +40,7 @@ export async function prepareRestore(
 }
 
 /** Finds the newest entry that can be read. It is not current if damage may hide a newer one. */
-async function findReadable(key: string, { state, settings }: RestoreDeps) {
+async function findReadable(key: string, state: StoreState) {
   let [isCurrent, isOnlyCached] = [true, false];
   const skipLost = (entry: StoreEntry | null) => {
     if (!(entry?.content instanceof Lost)) return entry;
@@ -75,8 +55,7 @@ async function findReadable(key: string, { state, settings }: RestoreDeps) {
       // A cache may still have the block, but `dropDamage` would drop it.
       if (entry !== null) await state.reader.verifyBlock(table, key);
     } catch (error) {
-      if (!(error instanceof Corrupt) || error.fault === "later_version") throw error;
-      if (error.fault === "missing" && !settings.hasTablesInR2) throw error;
+      if (!(error instanceof Corrupt) || error.fault !== "damaged") throw error;
       if (entry === null) isCurrent = false;
       else isOnlyCached = true;
     }

@@ -4,16 +4,19 @@
  */
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
+import { isRestoreVersion } from "../../../shared/protocols/records/restore-version.ts";
 import { endpoint, withErrorHandler, withPrefix } from "../../http/endpoint.ts";
 import { keyValueRoutes } from "../../http/key-value/routes.ts";
+import { invalid } from "../../http/problems/common-problems.ts";
 import { empty, json } from "../../http/reply.ts";
 import { listStores, objectName } from "../store-calls.ts";
+import { backupRoutes } from "./backup-routes.ts";
 import { writeBatch } from "./batch.ts";
 import { callRequestStore, getStoreRef, writeUntilKnown } from "./call-store.ts";
 import { incrementKey } from "./increment.ts";
 import { COMPACT, DESTROY, FLUSH, STATS, VERIFY } from "./maintenance-schema.ts";
 import { listKeys, readKeys } from "./mget-and-list.ts";
-import { explainCorruptStore, reject } from "./problems.ts";
+import { explainCorruptStore, reject, unsentMessagesProblem } from "./problems.ts";
 import { BATCH, INCREMENT, KEYS, LIST, MGET, STORES } from "./schema.ts";
 
 const keyRoutes = keyValueRoutes(KEYS, {
@@ -26,13 +29,21 @@ const keyRoutes = keyValueRoutes(KEYS, {
     return { ...stored, contentType: type };
   },
   writesBytes: true,
-  write(call, { content, ttlMs, op, ...params }) {
+  async write(call, { content, ttlMs, op, ...params }) {
+    const { condition } = params;
+    if (condition.kind === "version" && isRestoreVersion(condition.version)) {
+      const message =
+        "has a reserved version. To import a backup, upgrade the package that runs the command";
+      return invalid("bad_header", [{ at: "header.If-Match", message }]);
+    }
     // An Idempotency-Key is scoped to one key, but the store's operation IDs are shared by all its keys.
     const id = op.body === "" ? op.id : shortHash(`${op.id} ${params.key}`);
     const value = call.bodyBytes;
     const storedContent = content === null ? null : { type: content.contentType, value, ttlMs };
     const write = { ...params, op: { ...op, id }, content: storedContent };
-    return writeUntilKnown(call, (stub, expiresAtMs) => stub.write({ ...write, expiresAtMs }));
+    return await writeUntilKnown(call, (stub, expiresAtMs) =>
+      stub.write({ ...write, expiresAtMs }),
+    );
   },
 });
 
@@ -50,8 +61,9 @@ export const bloomSstableRoutes = withErrorHandler(explainCorruptStore, [
   }),
   endpoint("DELETE /stores/{store}", DESTROY, async (call) => {
     const name = objectName(call.deps.config.instance, getStoreRef(call));
-    await callRequestStore(call, (stub) => stub.destroy(name));
-    return empty(204);
+    const dropsMessages = call.query.dropMessages === "true";
+    const erased = await callRequestStore(call, (stub) => stub.erase(name, { dropsMessages }));
+    return erased.kind === "unsent" ? unsentMessagesProblem(erased.outbox) : empty(204);
   }),
   ...withPrefix("/stores/{store}", keyRoutes),
   endpoint("POST /stores/{store}/keys/{key}/increment", INCREMENT, (call) =>
@@ -78,6 +90,7 @@ export const bloomSstableRoutes = withErrorHandler(explainCorruptStore, [
   endpoint("GET /stores/{store}/stats", STATS, async (call) =>
     json(await callRequestStore(call, (stub) => stub.stats()), 200),
   ),
+  ...backupRoutes,
 ]);
 
 /** A cursor is empty, a table ID, or a position among the fencing tokens or batches (see `damaged-rows.ts`). */

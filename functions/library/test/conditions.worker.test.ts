@@ -1,6 +1,5 @@
 /** @module `ifUnchanged`, a batch's `checks`, and the mistakes with conditions, values and keys that would lose data. */
 import { describe, it } from "vitest";
-import { restoreVersion } from "../../../shared/protocols/records/restore-version.ts";
 import type { BatchKey, BatchOperation, KvError, Values } from "../index.ts";
 import { BOARD, newName, POLICY, TRANSPORTS } from "./transports.ts";
 
@@ -66,7 +65,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     it("does not create a key for a visitor who sends the version of a restore", async ({
       expect,
     }) => {
-      const version = restoreVersion(0);
+      const version = "~restore-0";
       for (const guard of [{ ifVersion: version }, { ifUnchanged: { version } }])
         expect(await outcome(values.set(newName(), 1, guard))).toBe(FAILED);
     });
@@ -78,6 +77,17 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       expect(failed).toMatchObject({ reason: expect.any(TypeError) });
       expect(await values.get(key)).toBe(7);
     });
+  });
+
+  it("rejects the version of a restore in a forwarded If-Match", async ({ expect }) => {
+    const store = newName();
+    const { error } = await kv.request("PUT /bloom-sstable/stores/{store}/keys/{key}", {
+      path: { store, key: USER },
+      headers: { "If-Match": '"~restore-0"' },
+      body: "1",
+    });
+    expect(error?.code).toBe("bad_header");
+    expect(await kv.store(store).get(USER)).toBeNull();
   });
 
   it("takes * as a wildcard in a batch's ifVersion, but not in ifUnchanged", async ({ expect }) => {

@@ -128,7 +128,7 @@ const store: Rows<Store, "destroy"> = {
     }),
   ],
   clear: [options({ ...PAGE, prefix: key, maxPages: amount })],
-  destroy: [call],
+  destroy: [options({ ...CALL, dropMessages: setting(true) })],
 };
 
 const board: Rows<Leaderboard, "destroy"> = {

@@ -49,6 +49,7 @@ const KEY_VALUE_WRITE: RetryRules = { kind: "keyed", forgetsWhenBusy: true };
 const RULES: Readonly<Record<string, RetryRules>> = {
   "DELETE /bloom-sstable/stores/{store}": { ...IDEMPOTENT_WRITE, forgetsAfterMs: MINUTE_MS },
   "POST /bloom-sstable/stores/{store}/batch": { ...KEY_VALUE_WRITE, retainsOwnKeys: true },
+  "POST /bloom-sstable/stores/{store}/idempotency-records": IDEMPOTENT_WRITE,
   "DELETE /bloom-sstable/stores/{store}/keys/{key}": KEY_VALUE_WRITE,
   "PUT /bloom-sstable/stores/{store}/keys/{key}": KEY_VALUE_WRITE,
   "POST /bloom-sstable/stores/{store}/keys/{key}/increment": {
@@ -56,6 +57,7 @@ const RULES: Readonly<Record<string, RetryRules>> = {
     retainsOwnKeys: true,
   },
   "POST /bloom-sstable/stores/{store}/mget": READ,
+  "POST /bloom-sstable/stores/{store}/restore": KEYED_WRITE,
   "POST /cache-aside/invalidate": HARMLESS_WRITE,
   "DELETE /cache-aside/items/{id}": KEY_VALUE_WRITE,
   "PUT /cache-aside/items/{id}": KEY_VALUE_WRITE,

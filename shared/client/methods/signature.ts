@@ -81,15 +81,20 @@ export const listOptions: Rule = /* @__PURE__ */ options(LIST_OPTIONS);
  * Session stores have a `destroy(id)` that deletes one entry, so anything but options is rejected. That includes
  * `undefined`, which may be the ID of a visitor without a session.
  */
-export function destroyOptions(erases: string, toRemove: string): Rule {
+export function destroyOptions(
+  erases: string,
+  toRemove: string,
+  own: readonly string[] = [],
+): Rule {
+  const known = [...own, ...CALL_OPTIONS];
   return (argument, method) => {
     // Compared by name, because a test runner may create objects in another realm.
     const isPlain =
       asRecord(argument) === argument && (argument?.constructor?.name ?? "Object") === "Object";
-    if (isPlain && Object.keys(asRecord(argument)).every((name) => CALL_OPTIONS.includes(name)))
+    if (isPlain && Object.keys(asRecord(argument)).every((name) => known.includes(name)))
       return argument;
     throw badOption(
-      `${method} erases the whole ${erases}, and takes no argument except { deadlineMs, signal }. To remove ${toRemove}.`,
+      `${method} erases the whole ${erases}, and takes no argument except { ${known.join(", ")} }. To remove ${toRemove}.`,
     );
   };
 }

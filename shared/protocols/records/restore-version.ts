@@ -1,13 +1,5 @@
 /**
- * @module
- * The version that a write expects if it restores a key of a sorted store from a backup. It matches a key that is absent or
- * damaged. No store issues it.
+ * Whether a version is the one with which the `import` command of 0.16.0 restores a store's key. An object of that release
+ * lets it match a missing key, so it must never be sent to one.
  */
-
-export const restoreVersion = (backupAtMs: number): string => `~restore-${backupAtMs}`;
-
-/** Returns the time of the backup, or null for any other version. */
-export function parseRestoreVersion(version: string): number | null {
-  const match = /^~restore-(\d+)$/.exec(version);
-  return match && Number(match[1]);
-}
+export const isRestoreVersion = (version: string): boolean => /^~restore-\d+$/.test(version);

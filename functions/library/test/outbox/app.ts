@@ -217,7 +217,7 @@ export class SstableStore extends Base {
 
 /** Whether a method is starting others, as `many` does. They belong to its event. */
 let isNested = false;
-const EVENTS = ["alarm", "applyBatch", "many", "get", "flush", "stats", "destroy"] as const;
+const EVENTS = ["alarm", "applyBatch", "many", "get", "flush", "stats", "erase"] as const;
 for (const method of EVENTS) {
   Reflect.set(SstableStore.prototype, method, function (this: SstableStore, ...args: unknown[]) {
     const run = () => Reflect.apply(Base.prototype[method], this, args);

@@ -5,7 +5,6 @@
 
 import { hash } from "node:crypto";
 import { LIMITS } from "../../../../shared/limits.ts";
-import { restoreVersion } from "../../../../shared/protocols/records/restore-version.ts";
 import {
   type AdapterOptions,
   getRejectionUnlessPresent,
@@ -67,7 +66,6 @@ interface Put {
   readonly headers: {
     readonly "Content-Type": string;
     readonly "Kv-Content-Type"?: string;
-    readonly "If-Match"?: string;
     readonly "If-None-Match"?: "*";
   };
   readonly body: Uint8Array<ArrayBuffer>;
@@ -107,13 +105,8 @@ export function createKeyValueAdapter(
   target: KeyValueTarget,
   writeBatches: BatchWriter = createMsetWriter(client, target),
 ): PatternAdapter<KeyRecord> {
-  const { pattern, store, prefix, isBackup, backupAtMs = Date.now() } = target;
+  const { pattern, store, prefix, isBackup } = target;
   const calls: KeyValueApi = KEY_VALUE_PATTERNS[pattern](client, store);
-  /** Writes a key unless it exists. In a store, it also replaces a damaged one. */
-  const restoreCondition =
-    pattern === "bloom-sstable"
-      ? { "If-Match": `"${restoreVersion(backupAtMs)}"` }
-      : { "If-None-Match": "*" as const };
   // Validation and writing must agree on what has expired. A line that expires between them is written, with the shortest TTL.
   const startedAtMs = Date.now();
   const hasExpired = ({ expiresAtMs }: KeyRecord) => (expiresAtMs ?? Infinity) <= startedAtMs;
@@ -144,7 +137,10 @@ export function createKeyValueAdapter(
         await writeBatches([...byKey.values()]),
         ({ key }) => key,
         async ({ key, contentType, value, expiresAtMs }) => {
-          const headers = { ...typeHeader(contentType), ...(isBackup && restoreCondition) };
+          const headers = {
+            ...typeHeader(contentType),
+            ...(isBackup && { "If-None-Match": "*" as const }),
+          };
           const { error } = await calls.put(key, {
             query: toTtl(expiresAtMs),
             headers,

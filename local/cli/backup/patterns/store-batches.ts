@@ -5,7 +5,7 @@
  * A restore must not overwrite newer writes, so each of its puts has `ifAbsent`, and one existing key fails the whole
  * batch. After the first such failure, each batch therefore starts by listing its keys, and leaves out those that exist.
  *
- * Only a single write can restore a damaged key (`key-values.ts`), so a batch that meets damage is given up.
+ * Only a single write can restore a damaged key (`store-repair.ts`), so a batch that meets damage is given up.
  */
 
 import { randomUUID } from "node:crypto";
@@ -14,6 +14,8 @@ import type { TargetClient } from "../target-client.ts";
 import type { KeyRecord } from "./key-record.ts";
 import { type BatchWriter, fitsBatch, type KeyValueTarget, toBatchItem } from "./key-values.ts";
 import { splitBySize } from "./split-by-size.ts";
+import { type BatchWriter, type KeyValueTarget, toTtl } from "./key-values.ts";
+import { restoreEach } from "./store-repair.ts";
 
 /** The size of a batch's operations as JSON. A request holds 1 MiB. */
 const BATCH_BYTES_MAX = 1_000_000;
@@ -65,7 +67,9 @@ export function createBatchWriter(client: TargetClient, target: KeyValueTarget):
     for (const batch of splitBySize(fitting, sizeOf, { bytesMax: BATCH_BYTES_MAX })) {
       rest.push(...(await writeBatch(batch)));
     }
-    return rest;
+    if (!isBackup) return rest;
+    await restoreEach(client, target, rest);
+    return [];
   };
 }
 

@@ -20,12 +20,12 @@ const SOURCE = `
   import { bloomSstable } from "./functions/bloom-sstable/index.ts";
   import { tooling } from "./functions/tooling/index.ts";
 
-  let isUnbound = false;
+  let wrongPart = null;
   const flip = (bytes, at) => bytes.with(at, ~bytes.at(at));
 
   export class SstableStore extends Base {
     constructor(ctx, env) {
-      super(ctx, isUnbound ? { ...env, SSTABLES: undefined } : env);
+      super(ctx, wrongPart ? { ...env, SSTABLES: wrongPart === "bucket" ? env.OTHER : undefined } : env);
     }
 
     /** Damages the log or the newest table, or changes the deployment, and restarts. */
@@ -34,11 +34,11 @@ const SOURCE = `
       const bucket = this.env.SSTABLES;
       const { table_id } = sql.exec("SELECT table_id FROM manifest ORDER BY rowid DESC").toArray()[0] ?? {};
       const at = part === "index" ? -10 : 30;
-      if (part === "binding") isUnbound = !isUnbound;
+      if (part === "binding" || part === "bucket") wrongPart = wrongPart ? null : part;
       else if (bucket) {
         const name = "app/" + this.ctx.id + "/" + table_id;
         const bytes = new Uint8Array(await (await bucket.get(name)).arrayBuffer());
-        await (part === "table" ? bucket.delete(name) : bucket.put(name, flip(bytes, at)));
+        await bucket.put(name, flip(bytes, at));
       } else {
         const [table, where] = part === "log" ? ["wal", "1"] : ["table_chunks", "table_id = '" + table_id + "'"];
         const { id, bytes } = sql.exec("SELECT rowid AS id, bytes FROM " + table + " WHERE " + where).one();
@@ -71,7 +71,7 @@ async function startStore(storage: "SQLite" | "R2") {
     ...moduleWorker(await bundle),
     bindings: { API_KEYS: JSON.stringify([apiKey]), INSTANCE: "app" },
     durableObjects: { SSTABLE_STORE: { className: "SstableStore", useSQLite: true } },
-    r2Buckets: storage === "R2" ? ["SSTABLES"] : [],
+    r2Buckets: storage === "R2" ? ["SSTABLES", "OTHER"] : [],
   };
   const worker = startMiniflare([app], QUIET);
   onTestFinished(() => worker.dispose());
@@ -135,7 +135,6 @@ it.for([
   ["SQLite", "index"],
   ["SQLite", "log"],
   ["R2", "block"],
-  ["R2", "table"],
 ] as const)(
   "in %s, restores the keys of a damaged %s, and keeps a newer write",
   async ([storage, part]) => {
@@ -191,15 +190,15 @@ it("restores an absent key with a single write", async () => {
   expect(await store.db.list()).toMatchObject({ items: [{ key: "note" }] });
 });
 
-it("does not hide intact tables while their bucket is not bound", async () => {
+it.for(["binding", "bucket"])("does not hide intact tables behind the wrong %s", async (part) => {
   const store = await startStore("R2");
   await store.write(KEYS, "saved");
   await exportAll(store.backup);
   await store.write([NEWER], "newer");
   await store.flush();
-  await store.damage("binding");
+  await store.damage(part);
   await expect(importAll(store.backup)).rejects.toThrow("restore the SSTABLES binding");
-  await store.damage("binding");
+  await store.damage(part);
   expect(await store.read()).toEqual(CURRENT);
 });
 

@@ -33,5 +33,5 @@ export const STORE_SIGNATURES: Signatures = {
     }),
   ],
   clear: [options(["prefix", "maxPages", ...PAGE_OPTIONS])],
-  destroy: [destroyOptions("store", "keys, use delete or clear")],
+  destroy: [destroyOptions("store", "keys, use delete or clear", ["dropMessages"])],
 };

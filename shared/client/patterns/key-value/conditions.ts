@@ -4,7 +4,7 @@
  * works with every key-value pattern.
  */
 import { asRecord } from "../../../kernel/as-record.ts";
-import { parseRestoreVersion } from "../../../protocols/records/restore-version.ts";
+import { isRestoreVersion } from "../../../protocols/records/restore-version.ts";
 import { badOption } from "../../methods/unknown-options.ts";
 
 /** Valid in a request, but no store issues it. */
@@ -34,8 +34,8 @@ export function ifMatchHeader(options: {
 }): string | undefined {
   const { ifVersion } = options;
   if (ifVersion === undefined || ifVersion === "*") return ifVersion;
-  // The version of a restore would let a visitor's form create a key that must exist.
-  return `"${parseRestoreVersion(ifVersion) === null ? ifVersion : UNMATCHABLE_VERSION}"`;
+  // A visitor's form may hold the reserved version, which must fail like any other wrong one.
+  return `"${isRestoreVersion(ifVersion) ? UNMATCHABLE_VERSION : ifVersion}"`;
 }
 
 function hasCondition({ ifVersion, ifAbsent }: Readonly<Record<string, unknown>>): boolean {

@@ -1,0 +1,122 @@
+/** @module Declares the endpoints that only `export` and `import` need. */
+import * as z from "zod";
+import {
+  RECORD_HASH,
+  RECORDS_PER_PAGE,
+} from "../../../durable-objects/bloom-sstable/rows/idempotency-rows.ts";
+import { LIMITS } from "../../../shared/limits.ts";
+import type { EndpointSpec } from "../../http/endpoint.ts";
+import { TtlMs } from "../../http/key-value/expiry.ts";
+import { Key, REPLAY_HEADERS, ValueBase64, Version } from "../../http/key-value/schema.ts";
+import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
+import { OBJECT_PROBLEMS, StoreParams } from "./schema.ts";
+
+/** Holds the largest value in base64, or a page of records. */
+const BODY_BYTES_MAX = 512 * 1_024;
+
+const SnapshotName = z.string().regex(/^\d{1,20}$/, "must be the `snapshot` of a listing");
+
+const WRITE_PROBLEMS = {
+  409: ["store_full", "store_destroyed"],
+  ...OBJECT_PROBLEMS,
+  503: ["durable_object_unavailable", "stalled", "too_many_ops"],
+} as const;
+
+export const RESTORE = {
+  operation: "bloom-sstable.restore",
+  summary: "Write a key from a backup, if it is missing or damaged",
+  scope: "write",
+  mutates: true,
+  params: StoreParams,
+  headers: [IDEMPOTENCY_KEY],
+  body: z.strictObject({
+    key: Key,
+    valueBase64: ValueBase64,
+    contentType: z
+      .string()
+      .max(LIMITS.contentTypeCharacters)
+      .refine((type) => /^[^\0\r\n\p{Cs}]+$/u.test(type), "must be one line of text"),
+    ttlMs: TtlMs,
+    snapshot: SnapshotName.meta({
+      description:
+        "The snapshot from which the backup was exported. A damaged key gets a later value instead, if the store can still read one",
+    }),
+  }),
+  bodyBytesMax: BODY_BYTES_MAX,
+  example: {
+    key: "docs-example-restored",
+    valueBase64: "cmVk",
+    contentType: "text/plain",
+    snapshot: "0",
+  },
+  replies: {
+    200: {
+      description: "The key's new version",
+      schema: z.object({ version: Version }),
+      headers: REPLAY_HEADERS,
+    },
+  },
+  problems: { ...WRITE_PROBLEMS, 412: ["precondition_failed"], 422: ["idempotency_mismatch"] },
+} as const satisfies EndpointSpec;
+
+const Hash = z.string().regex(RECORD_HASH, "must be a hash from a listed record");
+const RecordId = z.strictObject({
+  id: Hash.meta({ description: "A hash of the Idempotency-Key" }),
+  untilMs: z.int().min(1).meta({ description: "When the record expires, in Unix milliseconds" }),
+});
+const IdempotencyRecord = RecordId.extend({
+  fingerprint: Hash.meta({ description: "A hash of the request" }),
+  result: z
+    .string()
+    .regex(/^[\w.+-]{1,32}$/, "must be the result of a listed record")
+    .meta({ description: "The batch's version, or the counter's value" }),
+});
+
+export const LIST_RECORDS = {
+  operation: "bloom-sstable.list-idempotency-records",
+  summary: "List the records by which a store recognizes resent batches and increments",
+  scope: "read",
+  mutates: false,
+  params: StoreParams,
+  query: z.strictObject({
+    snapshot: SnapshotName.optional().meta({
+      description:
+        "Lists only the records of the writes in this snapshot, which may have ended. Default: the current state",
+    }),
+    cursor: z
+      .string()
+      .regex(/^\d{0,19}$/, "must be the `cursor` of the previous page")
+      .default(""),
+  }),
+  replies: {
+    200: {
+      description: "One page, which may be empty. `cursor` is null on the last one",
+      schema: z.object({
+        records: z.array(z.object(IdempotencyRecord.shape)).readonly(),
+        snapshot: z.string(),
+        cursor: z.string().nullable(),
+      }),
+    },
+  },
+  problems: OBJECT_PROBLEMS,
+} as const satisfies EndpointSpec;
+
+export const CHANGE_RECORDS = {
+  operation: "bloom-sstable.change-idempotency-records",
+  summary: "Remove idempotency records, and add those of a backup",
+  scope: "write",
+  mutates: true,
+  params: StoreParams,
+  body: z.strictObject({
+    remove: z.array(RecordId).max(RECORDS_PER_PAGE).default([]).meta({
+      description: "The writes of these records are applied again if they are resent",
+    }),
+    add: z.array(IdempotencyRecord).max(RECORDS_PER_PAGE).default([]).meta({
+      description: "A record is skipped if it has expired, or the store has one with its `id`",
+    }),
+  }),
+  bodyBytesMax: BODY_BYTES_MAX,
+  example: { remove: [], add: [] },
+  replies: { 204: { description: "Done" } },
+  problems: WRITE_PROBLEMS,
+} as const satisfies EndpointSpec;
