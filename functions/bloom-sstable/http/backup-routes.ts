@@ -16,7 +16,7 @@ import { CHANGE_RECORDS, LIST_RECORDS, RESTORE } from "./backup-schema.ts";
 import { callRequestStore, type StoreCall, writeUntilKnown } from "./call-store.ts";
 import { reject } from "./problems.ts";
 
-export const backupRoutes = [
+export const storeBackupRoutes = [
   endpoint("POST /stores/{store}/restore", RESTORE, (call) => restoreKey(call, call.body)),
   endpoint("GET /stores/{store}/idempotency-records", LIST_RECORDS, async (call) => {
     const { cursor, snapshot } = call.query;

@@ -10,7 +10,7 @@ import { keyValueRoutes } from "../../http/key-value/routes.ts";
 import { invalid } from "../../http/problems/common-problems.ts";
 import { empty, json } from "../../http/reply.ts";
 import { listStores, objectName } from "../store-calls.ts";
-import { backupRoutes } from "./backup-routes.ts";
+import { storeBackupRoutes } from "./backup-routes.ts";
 import { writeBatch } from "./batch.ts";
 import { callRequestStore, getStoreRef, writeUntilKnown } from "./call-store.ts";
 import { incrementKey } from "./increment.ts";
@@ -90,7 +90,7 @@ export const bloomSstableRoutes = withErrorHandler(explainCorruptStore, [
   endpoint("GET /stores/{store}/stats", STATS, async (call) =>
     json(await callRequestStore(call, (stub) => stub.stats()), 200),
   ),
-  ...backupRoutes,
+  ...storeBackupRoutes,
 ]);
 
 /** A cursor is empty, a table ID, or a position among the fencing tokens or batches (see `damaged-rows.ts`). */

@@ -35,7 +35,7 @@ const createDriver = (kind: "put" | "increment"): WriteDriver => ({
       kind: "answered",
       answer: await link.carry("durable-object", () => lsm.write(asked)),
     });
-    const env = { SSTABLE_STORE: { getByName: () => ({ write, increment: write }) } };
+    const env = { SSTABLE_STORE: { getByName: () => ({ write, applyIncrement: write }) } };
     let attempts = link.attempts(0);
     // The route would take its deadline from the machine's clock.
     const routes = new Hono<AppEnv>()

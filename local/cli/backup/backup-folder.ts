@@ -60,6 +60,10 @@ export const IndexedFile = z.object({
   sha256: z.string(),
   /** For a store: whether the file is from one snapshot. A file that lacks this was read without one. */
   snapshot: z.boolean().optional(),
+  /** The name of that snapshot, which is the store's highest version at the time. */
+  snapshotName: z.string().optional(),
+  /** Describes the file of that snapshot's idempotency records, which exists only if there are any. */
+  idempotency: z.object({ records: z.int(), sha256: z.string() }).optional(),
   /** What the export could not read completely. */
   gaps: z.array(z.string()).readonly().optional(),
 });
@@ -110,7 +114,13 @@ export function createFileTransfer(
   source: Source &
     Pick<
       AdapterOptions,
-      "backupAtMs" | "recordsResets" | "onKept" | "needsSnapshot" | "inBoardSlot"
+      | "backupAtMs"
+      | "recordsResets"
+      | "onKept"
+      | "snapshotName"
+      | "onSnapshot"
+      | "needsSnapshot"
+      | "inBoardSlot"
     >,
 ): FileTransfer {
   const { tenant } = source;

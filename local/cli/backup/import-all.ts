@@ -26,6 +26,7 @@ import { readBackup } from "./read-backup.ts";
 import { type Counts, type RestoreReport, restoreFile } from "./restore-file.ts";
 import { restoreMarker } from "./restore-marker.ts";
 import { CACHE_NOTICE, describeExclusions, otherTenantsNotice } from "./restore-notices.ts";
+import { missingRecordsNotice } from "./store-records.ts";
 
 interface Failure {
   readonly pattern: string;
@@ -137,7 +138,12 @@ function conclude(
   const exclusions = describeExclusions({
     patterns: backup.patterns ?? servedPatterns(backup),
   });
-  const notices = [exclusions, CACHE_NOTICE, ...otherTenantsNotice(tenants, backup.keyTenant)];
+  const notices = [
+    exclusions,
+    CACHE_NOTICE,
+    ...missingRecordsNotice(files),
+    ...otherTenantsNotice(tenants, backup.keyTenant),
+  ];
   if (failures.length + gaps.length + inUse.length > 0) {
     for (const notice of notices) backup.log(notice);
     backup.log(`From the files that were restored, ${formatCounts(counts)}`);

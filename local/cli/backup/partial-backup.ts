@@ -21,6 +21,7 @@ import { STORE_CONCURRENCY, sumProgress } from "./concurrently.ts";
 import type { AdapterOptions } from "./pattern-adapter.ts";
 import { EXPORTABLE_PATTERNS } from "./patterns/patterns.ts";
 import { deleteProgress } from "./progress-file.ts";
+import { exportRecords, listChecksums } from "./store-records.ts";
 
 interface AddOptions extends Pick<AdapterOptions, "needsSnapshot" | "inBoardSlot"> {
   /** Replaces the backup's signal. */
@@ -60,13 +61,17 @@ export function openPartialBackup(backup: BackupOptions): PartialBackup {
       if (signal.aborted) return;
       const file = pathOf(source);
       const earlier = readReceipt(file);
-      if (earlier !== undefined && (await hasChecksum(file, earlier.sha256))) {
+      if (earlier !== undefined && (await isIntact(folder, earlier))) {
         finished.set(file, earlier);
         return;
       }
       mkdirSync(dirname(file), { recursive: true });
       rmSync(file, { force: true });
-      const transfer = createFileTransfer(backup, { ...source, ...options });
+      let snapshotName: string | undefined;
+      const onSnapshot = (name: string) => {
+        snapshotName = name;
+      };
+      const transfer = createFileTransfer(backup, { ...source, ...options, onSnapshot });
       const done = await transfer.exportTo({
         ...backup,
         file,
@@ -74,16 +79,32 @@ export function openPartialBackup(backup: BackupOptions): PartialBackup {
         onProgress: progressOf(file),
       });
       if (!done.isComplete) return;
+      const idempotency =
+        snapshotName === undefined
+          ? undefined
+          : await exportRecords({ ...backup, file: folder, signal }, source, snapshotName);
+      if (idempotency === null) return;
       const { tenant, pattern, store } = source;
       const { records, sha256, gaps } = done;
       const snapshot = pattern === "bloom-sstable" ? true : undefined;
-      const entry = { tenant, pattern, store, records, sha256, snapshot, gaps };
+      const entry = {
+        tenant,
+        pattern,
+        store,
+        records,
+        sha256,
+        snapshot,
+        snapshotName,
+        idempotency,
+        gaps,
+      };
       writeFileSync(getReceiptPath(file), JSON.stringify(entry));
       finished.set(file, entry);
     },
     discard: (source) => deleteProgress(pathOf(source)),
     async finish() {
-      await forEachConcurrently(finished, STORE_CONCURRENCY, ([file, { sha256 }]) =>
+      const checksums = files().flatMap((entry) => listChecksums(folder, entry));
+      await forEachConcurrently(checksums, STORE_CONCURRENCY, ({ file, sha256 }) =>
         assertUnchanged(file, sha256),
       );
       writeIndex(folder, files(), backup.target);
@@ -92,6 +113,12 @@ export function openPartialBackup(backup: BackupOptions): PartialBackup {
       renameSync(folder, backup.file);
     },
   };
+}
+
+async function isIntact(folder: string, entry: IndexedFile): Promise<boolean> {
+  for (const { file, sha256 } of listChecksums(folder, entry))
+    if (!(await hasChecksum(file, sha256))) return false;
+  return true;
 }
 
 const sortKey = ({ tenant, pattern, store }: Source) =>

@@ -75,7 +75,7 @@ export interface AdapterOptions {
   /** The name of the snapshot from which a store was exported, if the backup records it. */
   readonly snapshotName?: string | undefined;
   /** Called for each page that the export of a store reads, with the name of its snapshot. */
-  readonly onSnapshot?: (name: string | undefined) => void;
+  readonly onSnapshot?: (name: string) => void;
   /** False for a backup whose boards lack `resetAt` even if they had been reset. */
   readonly recordsResets?: boolean;
   /** Makes the export of a store throw `SnapshotLostError` instead of starting over. */

@@ -5,15 +5,10 @@ import * as z from "zod";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
 import { readTextFile } from "../../command-support/text-file.ts";
-import {
-  BackupIndex,
-  type BackupOptions,
-  getFilePath,
-  INDEX_FILE,
-  type IndexedFile,
-} from "./backup-folder.ts";
+import { BackupIndex, type BackupOptions, INDEX_FILE, type IndexedFile } from "./backup-folder.ts";
 import { hasExportedLines } from "./checksum.ts";
 import { displayName, formatStoreNames } from "./patterns/stores.ts";
+import { listChecksums } from "./store-records.ts";
 
 const rejection = (reason: string) => new Error(`${reason} Nothing was imported.`);
 
@@ -35,10 +30,11 @@ export async function readBackup(backup: BackupOptions): Promise<BackupIndex> {
     ({ tenant, pattern }) =>
       (tenants?.includes(tenant) ?? true) && (patterns?.includes(pattern) ?? true),
   );
-  const files = selectStore(selected, backup).filter(({ records }) => records > 0 || isReplacing);
-  for (const listed of files) {
-    const file = join(folder, getFilePath(listed));
-    if (await hasExportedLines(file, listed.sha256)) continue;
+  const files = selectStore(selected, backup).filter(
+    ({ records, idempotency }) => records > 0 || idempotency?.records || isReplacing,
+  );
+  for (const { file, sha256 } of files.flatMap((listed) => listChecksums(folder, listed))) {
+    if (await hasExportedLines(file, sha256)) continue;
     throw rejection(
       `${file} is missing or has changed since the export. Use an intact copy of the backup.`,
     );

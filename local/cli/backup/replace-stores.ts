@@ -26,6 +26,7 @@ import { parseRecord } from "./patterns/key-record.ts";
 import { formatStoreNames, listStores } from "./patterns/stores.ts";
 import { deleteProgress, readProgress, writeProgress } from "./progress-file.ts";
 import { readBackup } from "./read-backup.ts";
+import { restoreRecords } from "./store-records.ts";
 
 const NOTHING_CHANGED = "Nothing was replaced.";
 
@@ -72,15 +73,26 @@ export async function replaceStores(
     );
     log(`Skipping the stores that are unchanged since the backup: ${some} of ${all}.`);
   }
-  const result = await restoreFiles(backup, index, unchanged);
+  await forEachConcurrently(unchanged, STORE_CONCURRENCY, async ([source, current]) => {
+    // Writes since the backup may have left the keys as they were, as a payment and its refund do.
+    if (source.idempotency?.sha256 === current.idempotency?.sha256) return;
+    await restoreRecords(backup, source, { equalIn: current.snapshotName });
+  });
+  const result = await restoreFiles(backup, index, new Set(unchanged.keys()));
   if (result.isComplete) for (const copy of saved.folders) deleteProgress(copy);
   return result;
 }
 
-function findUnchanged(files: readonly IndexedFile[], saved: SafetyCopy): Set<IndexedFile> {
+/** Maps the files whose keys the store still has to their counterparts in the safety copy. */
+function findUnchanged(files: readonly IndexedFile[], saved: SafetyCopy) {
   const identify = ({ tenant, store, sha256 }: IndexedFile) => `${tenant} ${store} ${sha256}`;
-  const current = new Set(saved.files.map(identify));
-  return new Set(files.filter((file) => current.has(identify(file))));
+  const copies = new Map(saved.files.map((copy) => [identify(copy), copy]));
+  return new Map(
+    files.flatMap((file) => {
+      const copy = copies.get(identify(file));
+      return copy === undefined ? [] : [[file, copy] as const];
+    }),
+  );
 }
 
 async function describePlan(backup: BackupOptions, files: readonly IndexedFile[]) {

@@ -18,6 +18,7 @@ import type { Comparison } from "./compare-target.ts";
 import { type AdapterOptions, ServiceFailed } from "./pattern-adapter.ts";
 import { clearStore } from "./patterns/stores.ts";
 import { type Restored, restoreMarker } from "./restore-marker.ts";
+import { restoreRecords, WRITTEN_MEANWHILE } from "./store-records.ts";
 
 export type BackupFile = IndexedFile & Pick<AdapterOptions, "backupAtMs" | "recordsResets">;
 
@@ -42,6 +43,7 @@ export async function restoreFile(
 ): Promise<void> {
   if (backup.isReplacing) return await replaceFile(backup, source, report);
   if (!backup.isMerging) return await restoreIfUnused(backup, source, report);
+  await restoreRecords(backup, source);
   const kept = await writeRecords(backup, source, report);
   // Only keys and items say whether they were kept.
   if (kept === null || (kept === 0 && !MERGED_PATTERNS.includes(source.pattern))) return;
@@ -53,12 +55,9 @@ export async function restoreFile(
 }
 
 async function replaceFile(backup: BackupOptions, source: BackupFile, report: RestoreReport) {
-  await clearStore(backup.clientOf(source.tenant), source.store, backup.signal);
-  if (await writeRecords(backup, source, report)) {
-    throw new Error(
-      "It was written to during the restore, so it differs from the backup. Pause its writers.",
-    );
-  }
+  const clearedBy = await clearStore(backup.clientOf(source.tenant), source.store, backup.signal);
+  await restoreRecords(backup, source, { clearedBy });
+  if (await writeRecords(backup, source, report)) throw new Error(WRITTEN_MEANWHILE);
 }
 
 async function restoreIfUnused(backup: BackupOptions, source: BackupFile, report: RestoreReport) {
@@ -67,6 +66,7 @@ async function restoreIfUnused(backup: BackupOptions, source: BackupFile, report
   const earlier = before === "empty" ? null : marker.read();
   const verdict = judgeTarget(before, earlier);
   if (verdict === "in use") report.inUse.push(source);
+  else await restoreRecords(backup, source);
   if (verdict === "restored") report.counts.kept += source.records;
   if (verdict !== "restorable") return;
 

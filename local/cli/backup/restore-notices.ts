@@ -21,7 +21,10 @@ export function describeExclusions({ patterns }: Selection): string {
     names.some((name) => patterns?.includes(name) ?? true);
   const kinds: readonly (readonly [applies: boolean, text: string])[] = [
     [has("line-streams"), "messages: queued, delayed, unacknowledged and dead letters"],
-    [true, "sessions with their carts, locks, and stored idempotency keys"],
+    [
+      true,
+      "sessions with their carts, locks, and idempotency keys, except those of a store's batches and increments",
+    ],
     [has("rate-limiting"), "rate limit usage and reservations"],
     [has("cache-aside"), "values of kv.cached, and rows whose id is not a valid item id"],
     [has(...NODE_BASED_PATTERNS, "bloom-sstable", "cache-aside"), "versions and fencing tokens"],

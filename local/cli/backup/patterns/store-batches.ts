@@ -14,7 +14,6 @@ import type { TargetClient } from "../target-client.ts";
 import type { KeyRecord } from "./key-record.ts";
 import { type BatchWriter, fitsBatch, type KeyValueTarget, toBatchItem } from "./key-values.ts";
 import { splitBySize } from "./split-by-size.ts";
-import { type BatchWriter, type KeyValueTarget, toTtl } from "./key-values.ts";
 import { restoreEach } from "./store-repair.ts";
 
 /** The size of a batch's operations as JSON. A request holds 1 MiB. */

@@ -10,7 +10,7 @@ import type { TargetClient } from "../target-client.ts";
 import type { KeyRecord } from "./key-record.ts";
 import { createKeyValueAdapter, type KeyValueTarget } from "./key-values.ts";
 import { createBatchWriter } from "./store-batches.ts";
-import { displayName, storeOption } from "./stores.ts";
+import { displayName, hasKeys, storeOption } from "./stores.ts";
 
 export function createStoreImporter(
   client: TargetClient,
@@ -19,10 +19,17 @@ export function createStoreImporter(
   const writeBatches = createBatchWriter(client, target);
   let needsCheck = target.log !== undefined && !target.isBackup;
   return createKeyValueAdapter(client, target, async (lines) => {
-    if (needsCheck && (await hasKeys(client, target.store))) target.log?.(describeRisk(target));
+    if (needsCheck && (await hasKeys(client, target.store).catch(falseIfForbidden)))
+      target.log?.(describeRisk(target));
     needsCheck = false;
     return await writeBatches(lines);
   });
+}
+
+/** An API key may lack the `read` scope. An outage is thrown, so that the first write does not wait for it all over again. */
+function falseIfForbidden(error: unknown): false {
+  if (error instanceof ServiceFailed && !error.isTransient) return false;
+  throw error;
 }
 
 function describeRisk({ store }: KeyValueTarget): string {
@@ -32,25 +39,4 @@ function describeRisk({ store }: KeyValueTarget): string {
     "Keys that are in the file are overwritten.",
     `To return to a backup exactly, pause the store's writers and import the backup with --all ${storeOption(store)} --replace, which discards newer writes.`,
   ].join(" ");
-}
-
-/**
- * A damaged store has keys. Returns false if the store cannot be listed for another reason, such as a missing scope.
- *
- * @throws ServiceFailed if it is unavailable, so that the first write does not wait for it all over again
- */
-async function hasKeys(client: TargetClient, store: string): Promise<boolean> {
-  // A page can be empty if it has scanned only deleted keys.
-  for (let cursor: string | null = ""; cursor !== null; ) {
-    const page: { cursor: string; limit: number } = { cursor, limit: 1 };
-    const { data, error } = await client.request("GET /bloom-sstable/stores/{store}/keys", {
-      path: { store },
-      query: { ...page, values: "false" },
-    });
-    if (error?.retryable) throw new ServiceFailed(error);
-    if (data === undefined) return error.code === "corrupt";
-    if (data.items.length > 0) return true;
-    cursor = data.cursor;
-  }
-  return false;
 }

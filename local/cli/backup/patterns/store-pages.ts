@@ -25,7 +25,7 @@ export class SnapshotLostError extends Error {
 
 export function createSnapshotReader(
   client: TargetClient,
-  { store, prefix, needsSnapshot }: KeyValueTarget,
+  { store, prefix, needsSnapshot, onSnapshot }: KeyValueTarget,
 ): (position: string) => Promise<Page> {
   let lostSnapshots = 0;
   const startOver = async () => ({ ...(await read(START)), isVoid: true });
@@ -43,6 +43,7 @@ export function createSnapshotReader(
       );
     }
     if (data === undefined) throw new ServiceFailed(error);
+    if (data.snapshot !== undefined) onSnapshot?.(data.snapshot);
     return {
       lines: data.items.map(serializeItem),
       next: data.cursor && JSON.stringify({ cursor: data.cursor, snapshot: data.snapshot }),

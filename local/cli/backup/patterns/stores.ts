@@ -66,13 +66,35 @@ export async function assertStoreExists(client: TargetClient, store: string): Pr
   throw new Error(`This tenant has no store ${displayName(store)}. ${hint}`);
 }
 
-/** Deletes all keys of a store, or stops early if the signal aborts. @throws ServiceFailed */
+/** A damaged store has keys. @throws ServiceFailed */
+export async function hasKeys(client: TargetClient, store: string): Promise<boolean> {
+  // A page can be empty if it has scanned only deleted keys.
+  for (let cursor: string | null = ""; cursor !== null; ) {
+    const page: { cursor: string; limit: number } = { cursor, limit: 1 };
+    const { data, error } = await client.request("GET /bloom-sstable/stores/{store}/keys", {
+      path: { store },
+      query: { ...page, values: "false" },
+    });
+    if (error?.code === "corrupt") return true;
+    if (data === undefined) throw new ServiceFailed(error);
+    if (data.items.length > 0) return true;
+    cursor = data.cursor;
+  }
+  return false;
+}
+
+/**
+ * Deletes all keys of a store, or stops early if the signal aborts. Returns the versions of its batches.
+ *
+ * @throws ServiceFailed
+ */
 export async function clearStore(
   client: TargetClient,
   store: string,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<ReadonlySet<string>> {
   const path = { store };
+  const versions = new Set<string>();
   await clearKeys({
     async list({ cursor, limit }) {
       if (signal.aborted) return { items: [], cursor: null };
@@ -85,13 +107,15 @@ export async function clearStore(
       return { items: data.items.map((item) => ({ ...item, value: null })), cursor: data.cursor };
     },
     async batch(operations) {
-      const { error } = await client.request("POST /bloom-sstable/stores/{store}/batch", {
+      const { data, error } = await client.request("POST /bloom-sstable/stores/{store}/batch", {
         path,
         body: { operations },
         // The store remembers this key for a day. It would forget the default one during a large restore.
         idempotencyKey: randomUUID(),
       });
-      if (error !== undefined) throw new ServiceFailed(error);
+      if (data === undefined) throw new ServiceFailed(error);
+      versions.add(data.version);
     },
   });
+  return versions;
 }

@@ -38,7 +38,7 @@ const SOURCE = `
       else if (bucket) {
         const name = "app/" + this.ctx.id + "/" + table_id;
         const bytes = new Uint8Array(await (await bucket.get(name)).arrayBuffer());
-        await bucket.put(name, flip(bytes, at));
+        await (part === "table" ? bucket.delete(name) : bucket.put(name, flip(bytes, at)));
       } else {
         const [table, where] = part === "log" ? ["wal", "1"] : ["table_chunks", "table_id = '" + table_id + "'"];
         const { id, bytes } = sql.exec("SELECT rowid AS id, bytes FROM " + table + " WHERE " + where).one();
@@ -91,6 +91,7 @@ async function startStore(storage: "SQLite" | "R2") {
   const backup = {
     file: join(createTempDir(), "backup"),
     copy: "test",
+    isMerging: true,
     clientOf,
     tenants: null,
     patterns: ["bloom-sstable"] as const,
@@ -159,6 +160,39 @@ it("keeps a newer write that is only hidden by a damaged table", async () => {
   await store.flush();
   await store.damage("index");
   expect(new Set(await store.read())).toEqual(new Set(["corrupt"]));
+  await importAll(store.backup);
+  expect(await store.read()).toEqual(CURRENT);
+});
+
+it("keeps a hidden write that was made before the export ended", async () => {
+  const store = await startStore("SQLite");
+  await store.write(KEYS, "saved");
+  const clientOf = (tenant?: string) => {
+    const { request } = store.backup.clientOf(tenant);
+    const writeFirst = async (...[route, input]: Parameters<typeof request>) => {
+      if (route.endsWith("idempotency-records")) await store.write([NEWER], "newer");
+      return await request(route, input);
+    };
+    return { request: writeFirst as typeof request };
+  };
+  await exportAll({ ...store.backup, clientOf });
+  await store.flush();
+  await store.write(["a", "z"], "lost");
+  await store.flush();
+  await store.damage("index");
+  await importAll(store.backup);
+  expect(await store.read()).toEqual(CURRENT);
+});
+
+it("restores a table that is gone from the bucket only once it is dropped", async () => {
+  const store = await startStore("R2");
+  await store.write(KEYS, "saved");
+  await store.flush();
+  await exportAll(store.backup);
+  await store.damage("table");
+  await store.write([NEWER], "newer");
+  await expect(importAll(store.backup)).rejects.toThrow("the table is missing");
+  await store.dropDamage();
   await importAll(store.backup);
   expect(await store.read()).toEqual(CURRENT);
 });

@@ -1,0 +1,189 @@
+/**
+ * @module
+ * Backs up and restores a store's idempotency records, by which it recognizes a resent batch or increment. They go into a
+ * file beside the store's keys.
+ *
+ * Invariant: a store has the record of a write exactly if its keys have the effect of that write. So records are restored
+ * before the keys, because a resend in between would count twice. And a live record is removed only if the effect of its
+ * write is known to be gone. A merge removes none, and may therefore ignore a resend, but never repeats one.
+ */
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import * as z from "zod";
+import { type BackupOptions, getFilePath, type IndexedFile, type Source } from "./backup-folder.ts";
+import { exportFile } from "./export-file.ts";
+import { importFile } from "./import-file.ts";
+import { type PatternAdapter, ServiceFailed } from "./pattern-adapter.ts";
+import { hasKeys } from "./patterns/stores.ts";
+import { readLines } from "./read-lines.ts";
+import { hash52 } from "./resume-check.ts";
+import type { TargetClient } from "./target-client.ts";
+
+/** The most that a request takes. */
+const RECORDS_PER_REQUEST = 1_000;
+
+const IdempotencyRecord = z.object({
+  id: z.string(),
+  fingerprint: z.string(),
+  result: z.string(),
+  untilMs: z.int(),
+});
+type IdempotencyRecord = z.infer<typeof IdempotencyRecord>;
+
+const NO_RECORDS_NOTICE =
+  "This backup is from before 0.17.0, and lacks the idempotency keys of its stores. A batch that it contains can be applied again if it is resent within its day. To replay a batch that --replace has undone, give it a new key.";
+
+/** Returns a notice if any of these files is a store whose records were not exported. */
+export const missingRecordsNotice = (files: readonly IndexedFile[]): string[] =>
+  files.some(({ pattern, idempotency }) => pattern === "bloom-sstable" && !idempotency)
+    ? [NO_RECORDS_NOTICE]
+    : [];
+
+const getRecordsPath = (source: Source): string =>
+  getFilePath(source).replace(/\.jsonl$/, ".idempotency.jsonl");
+
+/** Returns the files that an entry of the index stands for: its own, and that of its idempotency records. */
+export function listChecksums(folder: string, entry: IndexedFile) {
+  const { sha256, idempotency } = entry;
+  const own = { file: join(folder, getFilePath(entry)), sha256 };
+  if (!idempotency?.records) return [own];
+  return [own, { file: join(folder, getRecordsPath(entry)), sha256: idempotency.sha256 }];
+}
+
+/**
+ * Exports the records of a snapshot, and returns their entry for the index, or null if the signal has aborted. A store
+ * without records gets no file.
+ *
+ * @throws ServiceFailed
+ */
+export async function exportRecords(
+  backup: BackupOptions,
+  source: Source,
+  snapshot: string,
+): Promise<IndexedFile["idempotency"] | null> {
+  const file = join(backup.file, getRecordsPath(source));
+  rmSync(file, { force: true });
+  const options = { ...backup, file, repeat: "restart", onProgress() {} } as const;
+  const done = await exportFile(options, () => createAdapter(backup, source, snapshot));
+  if (!done.isComplete) return null;
+  if (done.records === 0) rmSync(file);
+  return { records: done.records, sha256: done.sha256 };
+}
+
+interface RestoreOptions {
+  /** A snapshot in which the store's keys equal the backup. Default: records are removed only if the store has no keys. */
+  readonly equalIn?: string | undefined;
+  /** The versions of the batches that have just cleared the store. Their records keep late copies from deleting again. */
+  readonly clearedBy?: ReadonlySet<string>;
+}
+
+/**
+ * Call this before the store's keys are written. It does nothing for another pattern or an older backup, and stops
+ * early if the signal aborts.
+ *
+ * @throws ServiceFailed, or an Error with a user-facing message
+ */
+export async function restoreRecords(
+  backup: BackupOptions,
+  source: IndexedFile,
+  options: RestoreOptions = {},
+): Promise<void> {
+  if (source.idempotency === undefined || backup.signal.aborted) return;
+  // Without keys to restore, an empty store is no sign of a loss.
+  if (source.records > 0 || backup.isReplacing) await removeUndone(backup, source, options);
+  if (source.idempotency.records === 0) return;
+  const file = join(backup.file, getRecordsPath(source));
+  await importFile({ ...backup, file, copy: null, onProgress() {} }, createAdapter(backup, source));
+}
+
+function createAdapter(
+  backup: BackupOptions,
+  source: Source,
+  snapshot?: string,
+): PatternAdapter<IdempotencyRecord> {
+  const client = backup.clientOf(source.tenant);
+  return {
+    recordsPerStep: RECORDS_PER_REQUEST,
+    async read(cursor) {
+      const page = await listRecords(client, source.store, { cursor, snapshot });
+      return { lines: page.records.map(toLine), next: page.cursor };
+    },
+    parse: (json) => IdempotencyRecord.safeParse(json).data ?? "the line is not a valid record",
+    async write(lines) {
+      await change(backup, source, { add: lines.map(({ entry }) => entry) });
+      return 0;
+    },
+  };
+}
+
+/** Removes the live records that the backup lacks, if the store has lost the effects of their writes. */
+async function removeUndone(
+  backup: BackupOptions,
+  source: IndexedFile,
+  { equalIn, clearedBy }: RestoreOptions,
+): Promise<void> {
+  const client = backup.clientOf(source.tenant);
+  let page = await listRecords(client, source.store, { cursor: "", snapshot: equalIn });
+  if (page.records.length === 0 && page.cursor === null) return;
+  // The first page has fixed the snapshot. If the store is empty after that, all writes in the snapshot are gone.
+  if (equalIn === undefined && (await hasKeys(client, source.store))) {
+    if (backup.isReplacing) throw new Error(WRITTEN_MEANWHILE);
+    return;
+  }
+  const saved = new Set<number>();
+  for await (const line of readRecordLines(backup, source)) saved.add(hash52(line));
+  // A signal does not stop this, because after a live write a later run could not tell what to remove.
+  for (;;) {
+    const remove = page.records
+      .filter((record) => !saved.has(hash52(toLine(record))) && !clearedBy?.has(record.result))
+      .map(({ id, untilMs }) => ({ id, untilMs }));
+    if (remove.length > 0) await change(backup, source, { remove });
+    if (page.cursor === null) return;
+    page = await listRecords(client, source.store, {
+      cursor: page.cursor,
+      snapshot: page.snapshot,
+    });
+  }
+}
+
+export const WRITTEN_MEANWHILE =
+  "It was written to during the restore, so it differs from the backup. Pause its writers.";
+
+const toLine = ({ id, fingerprint, result, untilMs }: IdempotencyRecord) =>
+  JSON.stringify({ id, fingerprint, result, untilMs });
+
+async function* readRecordLines(backup: BackupOptions, source: IndexedFile) {
+  if (source.idempotency?.records) yield* readLines(join(backup.file, getRecordsPath(source)));
+}
+
+async function listRecords(
+  client: TargetClient,
+  store: string,
+  query: { readonly cursor: string; readonly snapshot: string | undefined },
+) {
+  const { cursor, snapshot } = query;
+  const { data, error } = await client.request(
+    "GET /bloom-sstable/stores/{store}/idempotency-records",
+    { path: { store }, query: { cursor, ...(snapshot !== undefined && { snapshot }) } },
+  );
+  if (data === undefined) throw toFailure(error);
+  return data;
+}
+
+async function change(
+  { clientOf }: BackupOptions,
+  { tenant, store }: Source,
+  body: { add: IdempotencyRecord[] } | { remove: Pick<IdempotencyRecord, "id" | "untilMs">[] },
+): Promise<void> {
+  const { error } = await clientOf(tenant).request(
+    "POST /bloom-sstable/stores/{store}/idempotency-records",
+    { path: { store }, body },
+  );
+  if (error !== undefined) throw toFailure(error);
+}
+
+function toFailure(error: ConstructorParameters<typeof ServiceFailed>[0]): ServiceFailed {
+  if (error?.code !== "no_such_endpoint") return new ServiceFailed(error);
+  const detail = "The target runs an older version than this command. Deploy this version first.";
+  return new ServiceFailed({ ...error, detail });
+}
