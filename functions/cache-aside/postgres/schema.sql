@@ -316,6 +316,11 @@ BEGIN
         END IF;
       END;
     END LOOP;
+
+    -- Each write has checked the expiry, but none is committed until the last item has got its lock.
+    IF p_expires_at_ms * 1000 BETWEEN version_min AND extract(epoch FROM clock_timestamp()) * 1000000 THEN
+      RAISE EXCEPTION 'the writes expired before they could be committed' USING ERRCODE = '40001';
+    END IF;
   END
   $write_many$;
 

@@ -59,3 +59,14 @@ it.for([-1, 600_000])("writes nothing with an expiry in %i ms", async (inMs) => 
   expect(await write(["a"], Date.now() + inMs)).toMatchObject([{ kind: "expired" }]);
   expect(await storedIds()).toEqual([]);
 });
+
+it("writes nothing if a slow item holds the others up until they have expired", async () => {
+  await write(["slow"]);
+  const expiresAtMs = Date.now() + 3_000;
+  await sql(`CREATE FUNCTION hold_up() RETURNS trigger LANGUAGE plpgsql AS $$
+    BEGIN PERFORM pg_sleep_until(to_timestamp(${expiresAtMs + 10} / 1000.0)); RETURN NEW; END $$`);
+  await sql(`CREATE TRIGGER hold_up BEFORE UPDATE OF value ON edge_kv_items
+    FOR EACH ROW EXECUTE FUNCTION hold_up()`);
+  await expect(write(["new", "slow"], expiresAtMs)).rejects.toMatchObject({ storeCode: "40001" });
+  expect(await storedIds()).toEqual(["slow"]);
+});
