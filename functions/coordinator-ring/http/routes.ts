@@ -91,6 +91,7 @@ const ringRoutes = [
     );
   }),
   endpoint("POST /bootstrap", BOOTSTRAP, async (call) => {
+    call.deps.extendDeadline(ALL_NODES_TIMEOUT_MS);
     return operationResponse(
       await callCoordinator(
         call.deps,
@@ -101,6 +102,7 @@ const ringRoutes = [
   }),
   endpoint("POST /recover", RECOVER, async (call) => {
     const { deps } = call;
+    deps.extendDeadline(ALL_NODES_TIMEOUT_MS);
     const reply = await callCoordinator(
       deps,
       async (stub): Promise<RecoveryResult | Rejection> => await stub.recover(),

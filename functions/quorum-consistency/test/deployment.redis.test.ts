@@ -172,4 +172,25 @@ describe("the whole Worker on three nodes", () => {
     await until(async () => (await service.put("first", "5")).status === 201);
     await until(async () => !(await ready()).includes("have lost"));
   });
+
+  // Otherwise the operator would get a timeout, and the keys could still be deleted afterwards.
+  it.for(["quorum-consistency", "coordinator-ring"])(
+    "outlasts the request's deadline to report whether a bootstrap of %s has started",
+    async (pattern, { expect, onTestFinished }) => {
+      nodes.faults.add({ target: "node-3", kind: "hang" });
+      onTestFinished(() => {
+        nodes.faults.clear();
+      });
+      const response = await fetch(`${workers.urls[0]}/${pattern}/bootstrap`, {
+        method: "POST",
+        headers: {
+          Authorization: `Bearer ${KEY}`,
+          "Content-Type": "application/json",
+          "Kv-Deadline-Ms": "250",
+        },
+        body: '{"discard":true}',
+      });
+      expect(await response.json()).toMatchObject({ code: "would_lose_quorum" });
+    },
+  );
 });
