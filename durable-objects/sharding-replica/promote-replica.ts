@@ -21,12 +21,27 @@ import {
   MAP_TTL_MS,
   WRITE_ATTEMPT_MS_MAX,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
-import type { ShardState, ShardStore } from "../../shared/protocols/sharding-replica/shard-state.ts";
+import type {
+  ShardState,
+  ShardStore,
+} from "../../shared/protocols/sharding-replica/shard-state.ts";
 import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts";
 import { explainFailure } from "../../shared/redis/explain-failure.ts";
 import { restoreSourceOwnership, revokeImport } from "./cutover.ts";
 import { restartMoves, whereIntact } from "./move-slots.ts";
-import { type Candidate, type CandidateContext, findCandidates, hasEverything, isIntact, msSinceNewestChange, type OldPrimary, orNull, readOldPrimary, settle } from "./promotion-candidates.ts";
+import {
+  type Candidate,
+  type CandidateContext,
+  findCandidates,
+  findFirstIntact,
+  hasEverything,
+  isIntact,
+  msSinceNewestChange,
+  type OldPrimary,
+  orNull,
+  readOldPrimary,
+  settle,
+} from "./promotion-candidates.ts";
 import { ALL_MARK_STATES, mark, type NewMark } from "./redis/migration-scripts.ts";
 import { isInCutover, type ShardRow } from "./rows.ts";
 
@@ -124,7 +139,7 @@ async function replaceFenced(
   // The fence of an outdated primary says nothing about a replica, except that it may have copied the outdated data.
   const candidate = isComplete
     ? await waitForCatchUp(context, row.id, candidates, fence.epoch)
-    : candidates[0];
+    : await findFirstIntact(context, row.id, candidates);
   const isAllowed = candidate !== undefined && (isComplete || acceptLoss);
   const promotion =
     isAllowed && (await makeWritable(context, row, candidate))
@@ -359,4 +374,3 @@ function markAs(
 function slotsOwnedBy({ rows }: PromotionContext, shard: string): readonly number[] {
   return rows.owners().flatMap((owner) => (owner.shard === shard ? [owner.slot] : []));
 }
-

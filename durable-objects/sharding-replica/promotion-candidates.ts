@@ -2,7 +2,12 @@
 import type { StoreShard } from "../../shared/config/databases.ts";
 import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
 import { timeOfSequence } from "../../shared/protocols/sharding-replica/sequence.ts";
-import { hasLost, readShardState, type ShardState, type ShardStore } from "../../shared/protocols/sharding-replica/shard-state.ts";
+import {
+  hasLost,
+  readShardState,
+  type ShardState,
+  type ShardStore,
+} from "../../shared/protocols/sharding-replica/shard-state.ts";
 import { orFailure } from "../../shared/redis/explain-failure.ts";
 import type { MoveContext } from "./move-slots.ts";
 import type { ShardRow } from "./rows.ts";
@@ -20,7 +25,10 @@ export interface Candidate {
 /** The old primary's state if it is intact, `lost_data` if it is empty or outdated, or why it could not be read. */
 export type OldPrimary = ShardState | "lost_data" | UpstreamError;
 
-export async function readOldPrimary(context: CandidateContext, row: ShardRow): Promise<OldPrimary> {
+export async function readOldPrimary(
+  context: CandidateContext,
+  row: ShardRow,
+): Promise<OldPrimary> {
   const state = await settle(readShardState(context.storeOf(row.id)));
   if (state instanceof UpstreamError) return state;
   const owned = context.rows.owners().filter(({ shard }) => shard === row.id);
@@ -48,6 +56,22 @@ export async function findCandidates(
   return candidates
     .flat()
     .sort((a, b) => newestEpoch(b.state) - newestEpoch(a.state) || progress(b) - progress(a));
+}
+
+/** Reads the candidates again, and returns the first that has not since copied a primary's loss of its slots. */
+export async function findFirstIntact(
+  context: CandidateContext,
+  shard: string,
+  candidates: readonly Candidate[],
+): Promise<Candidate | undefined> {
+  const current = await findCandidates(context, shard, candidates);
+  const hasKeptSlots = (before: Candidate, now: Candidate) =>
+    [...before.state.marks].every(
+      ([slot, { epoch, state }]) => state !== "own" || !hasLost(now.state, { slot, since: epoch }),
+    );
+  return candidates.flatMap((before) =>
+    current.filter((now) => now.id === before.id && hasKeptSlots(before, now)),
+  )[0];
 }
 
 function newestEpoch({ marks }: ShardState): number {

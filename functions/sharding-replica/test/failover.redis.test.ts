@@ -22,6 +22,7 @@ let fixture: Fixture;
 let nowMs: number;
 /** The reply to the directory's next call that makes a shard the owner of slots is lost. */
 let isNextOwnerUnheard = false;
+let beforeFence: () => Promise<void>;
 let addressOf: (name: string) => string;
 /** Decides whether a call of the directory reaches a database. */
 let hidden: (name: string, args: readonly (string | number)[]) => "fine" | "unreachable" | "dead";
@@ -36,6 +37,7 @@ function directoryRedis(name: string): RedisPort {
       if (fate === "unreachable") {
         throw new UpstreamError({ dependency: "redis", fault: fate, outcome: "not_applied" });
       }
+      if (args[1] === "fenced") await beforeFence();
       const reply = await redis.script(script, keys, args);
       if (!isNextOwnerUnheard || args[1] !== "own") return reply;
       isNextOwnerUnheard = false;
@@ -46,6 +48,7 @@ function directoryRedis(name: string): RedisPort {
 
 beforeEach(async () => {
   hidden = () => "fine";
+  beforeFence = async () => {};
   addressOf = (name) => name;
   pairs = await startReplicatedShards(["a", "b"]);
   nowMs = Date.now();
@@ -204,6 +207,17 @@ describe("a promotion of an unhealthy shard", () => {
     for (const key of KEYS) {
       expect(await fixture.isolate().textOf(newSession(), key, "primary")).toBe("1");
     }
+  });
+
+  it("does not pick a replica that has meanwhile copied an empty primary", async ({ expect }) => {
+    beforeFence = async () => {
+      await pairs.redisNamed("a/primary").command(["FLUSHALL"]);
+      await pairs.caughtUp();
+    };
+    expect(await fixture.directory.promote("a", ACCEPT_LOSS)).toEqual({ kind: "no_candidate" });
+    const kinds = new Set<string>();
+    for (const key of KEYS) kinds.add((await fixture.isolate().get(newSession(), key)).kind);
+    expect(kinds).toEqual(new Set(["read", "lost"]));
   });
 
   it("that failed leaves no replica serving stale values forever", async ({ expect }) => {
