@@ -27,6 +27,8 @@ export interface TransferOptions {
   readonly log?: (sentence: string) => void;
   /** Called after each step, with the number of records since the beginning. */
   readonly onProgress: (records: number) => void;
+  /** How many leading lines to leave out, in an import that does not record its progress. */
+  readonly doneLines?: number;
   /** Called after each step of an import, with the number of its last line. */
   readonly onLine?: (line: number) => void;
   /** When this signal aborts, the transfer stops after the current step and can be resumed later. */

@@ -48,7 +48,7 @@ export async function importFile<Entry>(
     savedProgress !== null && (await canResume(options, lastLine + 1, matchesService))
       ? savedProgress
       : null;
-  const doneLines = Number(progress?.next ?? 0);
+  const doneLines = Number(progress?.next ?? options.doneLines ?? 0);
   let records = progress?.records ?? 0;
   let expired = 0;
   const invalid: string[] = [];

@@ -18,7 +18,7 @@ import type { Comparison } from "./compare-target.ts";
 import { type AdapterOptions, ServiceFailed } from "./pattern-adapter.ts";
 import { clearStore } from "./patterns/stores.ts";
 import { type Restored, restoreMarker } from "./restore-marker.ts";
-import { restoreRecords, WRITTEN_MEANWHILE } from "./store-records.ts";
+import { restoreRecords } from "./store-records.ts";
 
 export type BackupFile = IndexedFile & Pick<AdapterOptions, "backupAtMs" | "recordsResets">;
 
@@ -33,7 +33,12 @@ export interface RestoreReport {
   readonly inUse: IndexedFile[];
 }
 
-const MERGED_PATTERNS = ["leaderboard", "line-streams", "rate-limiting"];
+/** An import overwrites their live definitions. */
+const OVERWRITTEN_PATTERNS = ["line-streams", "rate-limiting"];
+const MERGED_PATTERNS = ["leaderboard", ...OVERWRITTEN_PATTERNS];
+
+const WRITTEN_MEANWHILE =
+  "It was written to during the restore, so it differs from the backup. Pause its writers.";
 
 /** Restores a file, and adds the result to the report. Stops early if the signal aborts. */
 export async function restoreFile(
@@ -41,8 +46,10 @@ export async function restoreFile(
   source: BackupFile,
   report: RestoreReport,
 ): Promise<void> {
+  if (!backup.isReplacing && !backup.isMerging) return await restoreIfUnused(backup, source, report);
+  // The marker of an earlier run would no longer say which records have been restored.
+  restoreMarker(backup, source).delete();
   if (backup.isReplacing) return await replaceFile(backup, source, report);
-  if (!backup.isMerging) return await restoreIfUnused(backup, source, report);
   await restoreRecords(backup, source);
   const kept = await writeRecords(backup, source, report);
   // Only keys and items say whether they were kept.
@@ -56,30 +63,43 @@ export async function restoreFile(
 
 async function replaceFile(backup: BackupOptions, source: BackupFile, report: RestoreReport) {
   const clearedBy = await clearStore(backup.clientOf(source.tenant), source.store, backup.signal);
-  await restoreRecords(backup, source, { clearedBy });
-  if (await writeRecords(backup, source, report)) throw new Error(WRITTEN_MEANWHILE);
+  const isUntouched = await restoreRecords(backup, source, { clearedBy, wasEmpty: true });
+  if (!isUntouched || (await writeRecords(backup, source, report)))
+    throw new Error(WRITTEN_MEANWHILE);
 }
 
 async function restoreIfUnused(backup: BackupOptions, source: BackupFile, report: RestoreReport) {
   const marker = restoreMarker(backup, source);
   const before = await compare(backup, source);
   const earlier = before === "empty" ? null : marker.read();
-  const verdict = judgeTarget(before, earlier);
-  if (verdict === "in use") report.inUse.push(source);
-  else await restoreRecords(backup, source);
+  const verdict = judgeTarget(source, before, earlier);
+  const wasEmpty = before === "empty";
+  if (verdict === "in use" || !(await restoreRecords(backup, source, { wasEmpty }))) {
+    report.inUse.push(source);
+    return;
+  }
   if (verdict === "restored") report.counts.kept += source.records;
-  if (verdict !== "restorable") return;
+  // A marker also says that the records of undone writes have been removed.
+  if (verdict !== "restorable" || backup.signal.aborted) return;
 
   let { lines, cleanLines } = earlier ?? { lines: 0, cleanLines: 0 };
   marker.write({ lines, cleanLines });
-  const kept = await writeRecords(backup, source, report, (line, keptSoFar) => {
-    lines = Math.max(lines, line);
-    if (keptSoFar === 0 && earlier === null) cleanLines = line;
-    marker.write({ lines, cleanLines });
+  // Writing a line again could bring back a record that is deleted meanwhile. But boards must start over, because the
+  // idempotency keys of their scores count from the first entry of a ranking.
+  const doneLines = source.pattern === "leaderboard" ? 0 : lines;
+  const isClean = earlier === null || (source.pattern !== "leaderboard" && cleanLines === lines);
+  report.counts.kept += doneLines;
+  const kept = await writeRecords(backup, source, report, {
+    doneLines,
+    onLine(line, keptSoFar) {
+      lines = Math.max(lines, line);
+      if (keptSoFar === 0 && isClean) cleanLines = line;
+      marker.write({ lines, cleanLines });
+    },
   });
   if (kept === null) return;
   marker.write({ lines: Infinity, cleanLines });
-  if (kept === 0 && earlier === null) return;
+  if (kept === 0 && isClean) return;
   const after = await compare(backup, source);
   const differences = describeDifferences(backup, source, findDifferent(after, cleanLines));
   if (differences !== null)
@@ -89,7 +109,7 @@ async function restoreIfUnused(backup: BackupOptions, source: BackupFile, report
 type TargetState = Comparison | "empty" | "damaged";
 
 /** @param earlier what an interrupted run has restored */
-function judgeTarget(target: TargetState, earlier: Restored | null) {
+function judgeTarget({ pattern }: BackupFile, target: TargetState, earlier: Restored | null) {
   if (target === "empty") return "restorable";
   if (target === "damaged") return "in use";
   const isComplete = target.firstMissingLine === Infinity;
@@ -97,6 +117,8 @@ function judgeTarget(target: TargetState, earlier: Restored | null) {
     const isSame = findDifferent(target, earlier?.cleanLines ?? 0).length === 0;
     return isComplete && isSame ? "restored" : "in use";
   }
+  if (OVERWRITTEN_PATTERNS.includes(pattern) && findDifferent(target, earlier.lines).length > 0)
+    return "in use";
   // A record that the interrupted run has written is missing only if it has been deleted since.
   return target.firstMissingLine > earlier.lines ? "restorable" : "in use";
 }
@@ -121,12 +143,17 @@ async function compare(backup: BackupOptions, source: BackupFile): Promise<Targe
   }
 }
 
+interface Resumption {
+  readonly doneLines?: number;
+  readonly onLine?: (line: number, kept: number) => void;
+}
+
 /** Returns how many live records were left as they were, or null if the signal has aborted. */
 async function writeRecords(
   backup: BackupOptions,
   source: BackupFile,
   { counts, gaps }: RestoreReport,
-  onLine?: (line: number, kept: number) => void,
+  { doneLines = 0, onLine }: Resumption = {},
 ): Promise<number | null> {
   if (backup.signal.aborted) return null;
   let kept = 0;
@@ -139,6 +166,7 @@ async function writeRecords(
     ...backup,
     file,
     copy: null,
+    doneLines,
     onLine: (line) => onLine?.(line, kept),
   });
   gaps.push(...(result.invalid ?? []));

@@ -5,7 +5,7 @@
  *
  * Invariant: a store has the record of a write exactly if its keys have the effect of that write. So records are restored
  * before the keys, because a resend in between would count twice. And a live record is removed only if the effect of its
- * write is known to be gone. A merge removes none, and may therefore ignore a resend, but never repeats one.
+ * write is known to be gone. A merge with live keys removes none, and may therefore ignore a resend, but never repeats one.
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -14,6 +14,7 @@ import { type BackupOptions, getFilePath, type IndexedFile, type Source } from "
 import { exportFile } from "./export-file.ts";
 import { importFile } from "./import-file.ts";
 import { type PatternAdapter, ServiceFailed } from "./pattern-adapter.ts";
+import { parseRecord } from "./patterns/key-record.ts";
 import { hasKeys } from "./patterns/stores.ts";
 import { readLines } from "./read-lines.ts";
 import { hash52 } from "./resume-check.ts";
@@ -75,11 +76,14 @@ interface RestoreOptions {
   readonly equalIn?: string | undefined;
   /** The versions of the batches that have just cleared the store. Their records keep late copies from deleting again. */
   readonly clearedBy?: ReadonlySet<string>;
+  /** The store has just been found or made empty, so its undone writes must be forgotten. */
+  readonly wasEmpty?: boolean;
 }
 
 /**
  * Call this before the store's keys are written. It does nothing for another pattern or an older backup, and stops
- * early if the signal aborts.
+ * early if the signal aborts. Returns false, and changes nothing, if a store that `wasEmpty` has got a key since, because
+ * the records of undone writes then look like those of live ones.
  *
  * @throws ServiceFailed, or an Error with a user-facing message
  */
@@ -87,13 +91,26 @@ export async function restoreRecords(
   backup: BackupOptions,
   source: IndexedFile,
   options: RestoreOptions = {},
-): Promise<void> {
-  if (source.idempotency === undefined || backup.signal.aborted) return;
+): Promise<boolean> {
+  if (source.idempotency === undefined || backup.signal.aborted) return true;
   // Without keys to restore, an empty store is no sign of a loss.
-  if (source.records > 0 || backup.isReplacing) await removeUndone(backup, source, options);
-  if (source.idempotency.records === 0) return;
+  if (backup.isReplacing || (await hasUnexpiredKeys(backup, source))) {
+    const isRemoved = await removeUndone(backup, source, options);
+    if (!isRemoved && options.wasEmpty) return false;
+  }
+  if (source.idempotency.records === 0) return true;
   const file = join(backup.file, getRecordsPath(source));
   await importFile({ ...backup, file, copy: null, onProgress() {} }, createAdapter(backup, source));
+  return true;
+}
+
+async function hasUnexpiredKeys(backup: BackupOptions, source: Source): Promise<boolean> {
+  for await (const line of readLines(join(backup.file, getFilePath(source)))) {
+    if (line.trim() === "") continue;
+    const record = parseRecord(JSON.parse(line));
+    if (typeof record === "string" || (record.expiresAtMs ?? Infinity) > Date.now()) return true;
+  }
+  return false;
 }
 
 function createAdapter(
@@ -116,20 +133,17 @@ function createAdapter(
   };
 }
 
-/** Removes the live records that the backup lacks, if the store has lost the effects of their writes. */
+/** Removes the live records that the backup lacks. Returns false instead if the store may still have their effects. */
 async function removeUndone(
   backup: BackupOptions,
   source: IndexedFile,
   { equalIn, clearedBy }: RestoreOptions,
-): Promise<void> {
+): Promise<boolean> {
   const client = backup.clientOf(source.tenant);
   let page = await listRecords(client, source.store, { cursor: "", snapshot: equalIn });
-  if (page.records.length === 0 && page.cursor === null) return;
+  if (page.records.length === 0 && page.cursor === null) return true;
   // The first page has fixed the snapshot. If the store is empty after that, all writes in the snapshot are gone.
-  if (equalIn === undefined && (await hasKeys(client, source.store))) {
-    if (backup.isReplacing) throw new Error(WRITTEN_MEANWHILE);
-    return;
-  }
+  if (equalIn === undefined && (await hasKeys(client, source.store))) return false;
   const saved = new Set<number>();
   for await (const line of readRecordLines(backup, source)) saved.add(hash52(line));
   // A signal does not stop this, because after a live write a later run could not tell what to remove.
@@ -138,16 +152,13 @@ async function removeUndone(
       .filter((record) => !saved.has(hash52(toLine(record))) && !clearedBy?.has(record.result))
       .map(({ id, untilMs }) => ({ id, untilMs }));
     if (remove.length > 0) await change(backup, source, { remove });
-    if (page.cursor === null) return;
+    if (page.cursor === null) return true;
     page = await listRecords(client, source.store, {
       cursor: page.cursor,
       snapshot: page.snapshot,
     });
   }
 }
-
-export const WRITTEN_MEANWHILE =
-  "It was written to during the restore, so it differs from the backup. Pause its writers.";
 
 const toLine = ({ id, fingerprint, result, untilMs }: IdempotencyRecord) =>
   JSON.stringify({ id, fingerprint, result, untilMs });

@@ -10,6 +10,7 @@ import { BackupIndex, type BackupOptions } from "../backup-folder.ts";
 import { exportAll } from "../export-all.ts";
 import { importAll } from "../import-all.ts";
 import { EXPORTABLE_PATTERNS } from "../patterns/patterns.ts";
+import { restoreMarker } from "../restore-marker.ts";
 import { OPERATOR_KEY, startTarget } from "./start-target.ts";
 
 const NODES = ["node-1", "node-2", "node-3"];
@@ -163,6 +164,48 @@ describe("a restore", () => {
     await expect(importAll(backup)).rejects.toThrow("Skipped bloom-sstable, store bank");
     expect(await bank.get("1000")).toBeNull();
   });
+
+  it("neither revives nor names the keys that change while it continues", async () => {
+    const { bank, backup, interrupt } = await loseBank("continued");
+    await interrupt();
+    let writes = 0;
+    const change: BeforeRequest = async (_, method) => {
+      if (method !== "POST") return;
+      await bank.delete("1000");
+      if (++writes > 1 && (await bank.get("1300")) !== null) await bank.set("1300", 51);
+    };
+    await importAll({ ...backup, clientOf: (tenant) => clientOf(tenant, change) });
+    expect(await bank.getMany(["1000", "1300", "1599"])).toEqual([null, 51, 50]);
+  });
+
+  it("does not continue after a merge has taken over", async () => {
+    const { bank, backup, interrupt } = await loseBank("overtaken");
+    await interrupt();
+    const stop = new AbortController();
+    const onProgress = (records: number) => {
+      if (records > 300) stop.abort();
+    };
+    await importAll({ ...backup, isMerging: true, signal: stop.signal, onProgress });
+    expect(await bank.get("1300")).toBe(50);
+    await bank.delete("1300");
+    await expect(importAll(backup)).rejects.toThrow("Skipped bloom-sstable, store bank");
+    expect(await bank.get("1300")).toBeNull();
+  });
+
+  it.for(["rate-limiting", "line-streams"] as const)(
+    "of %s does not continue over a live definition",
+    async (pattern) => {
+      const tenant = `redefined-${pattern}`;
+      const records: Records = RECORDS[pattern](clientOf(tenant));
+      await records.set("a", 1);
+      const backup = await exported({ tenants: [tenant], patterns: [pattern] });
+      await records.delete("a");
+      const [file] = readIndex(backup).files;
+      if (file !== undefined) restoreMarker(backup, file).write({ lines: 0, cleanLines: 0 });
+      await records.set("a", 2);
+      await expect(importAll(backup)).rejects.toThrow(`Skipped ${pattern}`);
+    },
+  );
 
   it.for(["during", "between"])("fails if a write %s its runs keeps a key out", async (when) => {
     const { bank, backup, interrupt } = await loseBank(when);

@@ -1,7 +1,7 @@
 /** Transfers with their own idempotency keys are resent after a restore. Each must count exactly once. */
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it, vi } from "vitest";
 import { createClient } from "../../../../shared/client/index.ts";
 import { withCachedBody } from "../../../../shared/kernel/json/lossless-numbers.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
@@ -153,6 +153,30 @@ it("ignores a resend that arrives before the keys are restored", async () => {
     bank.options(folder, (request) => request === "POST batch" && bank.send(transfers)),
   );
   expect(await bank.balances()).toEqual(balancesAfter(transfers));
+});
+
+it("skips a cleared store that gets a write before its undone transfers are forgotten", async () => {
+  const bank = openBank();
+  await bank.send([deposit("saved", 500)]);
+  const folder = await backUp(bank);
+  await bank.send([deposit("undone", 70)]);
+  await bank.db.clear();
+  const write: BeforeRequest = (request) =>
+    request === "GET idempotency-records" && bank.db.set("bob", 1);
+  await expect(importAll(bank.options(folder, write))).rejects.toThrow("Skipped bloom-sstable");
+  expect(await bank.balances()).toEqual([0, 1, 0, 0]);
+});
+
+it("forgets no transfer of a store whose keys have merely expired", async () => {
+  const bank = openBank("expired");
+  await bank.db.set("ann", 1, { ttlMs: 600_000 });
+  const folder = await backUp(bank);
+  await bank.send([deposit("spent", 500, "bob")]);
+  await bank.db.clear();
+  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 700_000, shouldAdvanceTime: true });
+  await importAll(bank.options(folder)).finally(() => vi.useRealTimers());
+  await bank.send([deposit("spent", 500, "bob")]);
+  expect(await bank.balances()).toEqual([0, 0, 0, 0]);
 });
 
 it("remembers the transfers of both sides after a merge", async () => {
