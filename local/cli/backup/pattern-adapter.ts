@@ -209,17 +209,11 @@ export function describeConflict(
  */
 export function getRejectionUnlessPresent(
   error: ServiceResult["error"],
-  records: string,
-  options: AdapterOptions,
+  { onKept }: AdapterOptions,
 ): string | null {
   if (error?.code !== "precondition_failed") return getRejection(error);
-  reportKept(1, records, options);
+  onKept?.(1);
   return null;
-}
-
-/** Counts existing records that a restore did not overwrite. */
-export function reportKept(count: number, _records: string, { onKept }: AdapterOptions): void {
-  onKept?.(count);
 }
 
 interface HasRevision {

@@ -61,7 +61,6 @@ export const createItemsAdapter = (
   async write(lines) {
     const byId = new Map(lines.map((line) => [line.entry.id, line]));
     const target = {
-      records: "cache-aside items",
       sizeOf: ({ value }: Item) => Buffer.byteLength(JSON.stringify(value)),
       send(entries: readonly Item[], ifAbsent: boolean) {
         const items = entries.map(({ id, value }) => ({ id, valueJson: JSON.stringify(value) }));
@@ -78,7 +77,7 @@ export const createItemsAdapter = (
           headers: adapterOptions.isBackup ? { "If-None-Match": "*" as const } : {},
         };
         const { error } = await client.request("PUT /cache-aside/items/{id}", put);
-        return getRejectionUnlessPresent(error, target.records, adapterOptions);
+        return getRejectionUnlessPresent(error, adapterOptions);
       },
     );
     return 0;

@@ -146,7 +146,7 @@ export function createKeyValueAdapter(
             headers,
             body: value,
           });
-          return getRejectionUnlessPresent(error, `keys of ${pattern}`, target);
+          return getRejectionUnlessPresent(error, target);
         },
       );
       return lines.length - liveLines.length;
@@ -173,7 +173,7 @@ function createMsetWriter(client: TargetClient, target: KeyValueTarget): BatchWr
     client.request(`POST /${pattern}/mset`, {
       body: { items: records.map(toBatchItem), ifAbsent },
     });
-  return (lines) => writeWithMset(lines, { records: `keys of ${pattern}`, sizeOf, send }, target);
+  return (lines) => writeWithMset(lines, { sizeOf, send }, target);
 }
 
 /** `Kv-Content-Type` overrides `Content-Type`, and carries the types that a header cannot. */

@@ -12,7 +12,6 @@ import {
   type AdapterOptions,
   getRejection,
   type Line,
-  reportKept,
   ServiceFailed,
   type ServiceResult,
 } from "../pattern-adapter.ts";
@@ -38,8 +37,6 @@ export interface MsetResult extends ServiceResult {
 }
 
 interface MsetTarget<Entry> {
-  /** What the user calls the records, in the plural. */
-  readonly records: string;
   /** The approximate size of an entry in a request, or Infinity if it needs a single write. */
   sizeOf(entry: Entry): number;
   send(entries: readonly Entry[], ifAbsent: boolean): Promise<MsetResult>;
@@ -52,7 +49,7 @@ interface MsetTarget<Entry> {
  */
 export async function writeWithMset<Entry>(
   lines: readonly Line<Entry>[],
-  { records, sizeOf, send }: MsetTarget<Entry>,
+  { sizeOf, send }: MsetTarget<Entry>,
   options: AdapterOptions,
 ): Promise<readonly Line<Entry>[]> {
   const unwritten = new Set(lines);
@@ -70,7 +67,7 @@ export async function writeWithMset<Entry>(
     for (const [at, line] of batch.entries()) {
       if ([200, 201, 412].includes(data.items[at]?.status ?? 0)) unwritten.delete(line);
     }
-    reportKept(data.items.filter(({ status }) => status === 412).length, records, options);
+    options.onKept?.(data.items.filter(({ status }) => status === 412).length);
     isStoreDown ||= data.items.every(({ status }) => status === 503);
   });
   return [...unwritten];

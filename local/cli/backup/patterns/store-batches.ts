@@ -9,7 +9,7 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { getRejection, type Line, reportKept } from "../pattern-adapter.ts";
+import { getRejection, type Line } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
 import type { KeyRecord } from "./key-record.ts";
 import { type BatchWriter, fitsBatch, type KeyValueTarget, toBatchItem } from "./key-values.ts";
@@ -42,7 +42,7 @@ export function createBatchWriter(client: TargetClient, target: KeyValueTarget):
     for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts += 1) {
       const missing = hasMetExistingKey ? await findMissing(client, store, pending) : pending;
       if (missing === "damaged") break;
-      reportKept(pending.length - missing.length, "keys of bloom-sstable", target);
+      target.onKept?.(pending.length - missing.length);
       pending = missing;
       if (pending.length === 0 || isStalled) break;
       const { error } = await client.request("POST /bloom-sstable/stores/{store}/batch", {

@@ -22,7 +22,7 @@ export function restoreEach(
         path: { store },
         body: { key, contentType, valueBase64, ...toTtl(expiresAtMs), snapshot },
       });
-      return getRejectionUnlessPresent(error, "keys of bloom-sstable", target);
+      return getRejectionUnlessPresent(error, target);
     },
   );
 }
