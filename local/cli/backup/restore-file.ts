@@ -46,7 +46,8 @@ export async function restoreFile(
   source: BackupFile,
   report: RestoreReport,
 ): Promise<void> {
-  if (!backup.isReplacing && !backup.isMerging) return await restoreIfUnused(backup, source, report);
+  if (!backup.isReplacing && !backup.isMerging)
+    return await restoreIfUnused(backup, source, report);
   // The marker of an earlier run would no longer say which records have been restored.
   restoreMarker(backup, source).delete();
   if (backup.isReplacing) return await replaceFile(backup, source, report);
