@@ -100,7 +100,9 @@ export class Coordinator {
     const { rows } = this.#deps;
     rows.setMetadata({ isUnwanted: false });
     if (rows.metadata.phase !== "clearing")
-      this.#cancelOperation("Cancelled, because it could not start. Request it again if you still need it.");
+      this.#cancelOperation(
+        "Cancelled, because it could not start. Request it again if you still need it.",
+      );
   }
 
   /** Whether a round is due immediately, even if the ring is not in use. */
@@ -349,7 +351,10 @@ export class Coordinator {
     const operation = rows.operations.last();
     const { phase, assignment } = rows.metadata;
     if (operation?.state !== "running" || phase !== "ready") return;
-    const updated = withProgress(operation, rows.partitions, { assignment, down: this.#health.failures() });
+    const updated = withProgress(operation, rows.partitions, {
+      assignment,
+      down: this.#health.failures(),
+    });
     if (updated === operation) return;
     rows.operations.save(updated);
     if (updated.state !== "done") return;

@@ -16,7 +16,11 @@ import type {
   RingMaintenance,
 } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { PARTITIONS } from "../../shared/protocols/coordinator-ring/partition.ts";
-import { explainFailures, type Failures, findFailures } from "../../shared/redis/explain-failure.ts";
+import {
+  explainFailures,
+  type Failures,
+  findFailures,
+} from "../../shared/redis/explain-failure.ts";
 import { findBootstrapObstacle } from "../bootstrap-obstacle.ts";
 import {
   type BootstrapPlan,
@@ -72,7 +76,10 @@ async function readStatuses(deps: CoordinatorDeps): Promise<NodeSurvey> {
   return { statuses, failures };
 }
 
-async function recoverOrCreate(deps: CoordinatorDeps, { statuses, failures }: NodeSurvey): Promise<void> {
+async function recoverOrCreate(
+  deps: CoordinatorDeps,
+  { statuses, failures }: NodeSurvey,
+): Promise<void> {
   const { rows, configured, clock } = deps;
   const nodes = configured.map(({ id }) => id);
   const plan = planBootstrap(statuses, { nodes, partitions: ALL_PARTITIONS });
@@ -149,12 +156,17 @@ async function createRing(deps: CoordinatorDeps): Promise<void> {
  * Asks every node to promise to reject the ring's epochs, and calls `onEnded` in the step that ends the ring. If one
  * does not, it would resurrect its records, so the request is rejected and the ring keeps serving.
  */
-export async function endRing(deps: CoordinatorDeps, onEnded: () => void): Promise<Rejection | null> {
+export async function endRing(
+  deps: CoordinatorDeps,
+  onEnded: () => void,
+): Promise<Rejection | null> {
   const { rows, nodes } = deps;
   const { phase } = rows.metadata;
   const rejectFor = (failures: Failures) => {
     const obstacle = findBootstrapObstacle(votersOf(deps).length, failures);
-    return obstacle === null ? null : rejection("would_lose_quorum", `${obstacle} Nothing was deleted.`);
+    return obstacle === null
+      ? null
+      : rejection("would_lose_quorum", `${obstacle} Nothing was deleted.`);
   };
   // Unlike a status, this probe also fails on a node that rejects writes.
   const unwritable = rejectFor(await findFailures(idsOf(deps), (node) => nodes.identity(node)));
@@ -178,7 +190,10 @@ export async function endRing(deps: CoordinatorDeps, onEnded: () => void): Promi
   if (unpromised.size > 0) return rejectFor(unpromised);
   // A concurrent recovery may have moved the ring to a higher epoch.
   if (!hasPromisedAll || rows.metadata.phase !== phase || rows.metadata.epoch !== epoch)
-    return rejection("operation_running", "The ring changed meanwhile. Nothing was deleted. Try again.");
+    return rejection(
+      "operation_running",
+      "The ring changed meanwhile. Nothing was deleted. Try again.",
+    );
   rows.setMetadata({ phase: "clearing" });
   onEnded();
   return null;
@@ -201,7 +216,10 @@ function reportObstacle(deps: CoordinatorDeps, failures: Failures): void {
 }
 
 /** Deletes the data of a ring that has ended. The next ring begins when all nodes are empty. */
-async function clearEndedRing(deps: CoordinatorDeps, { statuses, failures }: NodeSurvey): Promise<void> {
+async function clearEndedRing(
+  deps: CoordinatorDeps,
+  { statuses, failures }: NodeSurvey,
+): Promise<void> {
   const { rows, nodes } = deps;
   if (rows.partitions.length > 0) rows.clearPartitions();
   const clearNode = async ([node, nodeStatus]: [

@@ -21,7 +21,11 @@ import { orNull } from "./round-context.ts";
 export const PROBE_INTERVAL_MS = 1_000;
 
 /** Stands in for the error of a node that is stored as down, and has not failed a probe since the object woke. */
-const NOT_PROBED = /* @__PURE__ */ new UpstreamError({ dependency: "redis", fault: "unreachable", outcome: "not_applied" });
+const NOT_PROBED = /* @__PURE__ */ new UpstreamError({
+  dependency: "redis",
+  fault: "unreachable",
+  outcome: "not_applied",
+});
 
 type HealthDeps = Pick<CoordinatorDeps, "rows" | "nodes" | "clock" | "expectedMs">;
 

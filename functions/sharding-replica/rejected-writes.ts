@@ -5,11 +5,18 @@ import type { UpstreamError } from "../../shared/kernel/errors.ts";
 import { explainFailure } from "../../shared/redis/explain-failure.ts";
 
 /** Redis's error codes for a database that still serves reads. */
-const WRITE_REJECTIONS: ReadonlySet<string | null> = new Set(["READONLY", "OOM", "MISCONF", "NOREPLICAS", "NOPERM"]);
+const WRITE_REJECTIONS: ReadonlySet<string | null> = new Set([
+  "READONLY",
+  "OOM",
+  "MISCONF",
+  "NOREPLICAS",
+  "NOPERM",
+]);
 
 export function explainRejection(error: UpstreamError): string | undefined {
   if (!WRITE_REJECTIONS.has(error.storeCode)) return undefined;
-  const advice = error.storeCode === "READONLY" ? ' Follow "Promote a replica" in docs/recovery.md.' : "";
+  const advice =
+    error.storeCode === "READONLY" ? ' Follow "Promote a replica" in docs/recovery.md.' : "";
   return `It rejects writes, because it ${explainFailure(error)}.${advice}`;
 }
 

@@ -132,7 +132,8 @@ async function inspectShard(
   const rejection = probed instanceof UpstreamError ? explainRejection(probed) : undefined;
   const writeFault = isSlow(probed) ? TOO_SLOW : rejection;
   const replicaState = (replica: ShardState | Error | undefined): StoreState => {
-    if (replica === undefined || replica instanceof Error) return toState(explainError(replica), null);
+    if (replica === undefined || replica instanceof Error)
+      return toState(explainError(replica), null);
     if (isIntact) {
       const lagMs = computeLagMs(primary.sequences, replica.sequences, context.attempts.clock());
       return toState(undefined, lagMs);
@@ -144,14 +145,18 @@ async function inspectShard(
   return {
     id: shard.id,
     slots: owned.length,
-    primary: toState(shard.primary === null ? AWAITED : (writeFault ?? findFault(primary, owned)), isIntact ? 0 : null),
+    primary: toState(
+      shard.primary === null ? AWAITED : (writeFault ?? findFault(primary, owned)),
+      isIntact ? 0 : null,
+    ),
     replicas: shard.replicas.map((database, at) => ({ database, ...replicaState(replicas[at]) })),
   };
 }
 
 function explainError(error: Error | undefined): string {
   if (!(error instanceof UpstreamError)) return "It is not in REDIS_SHARDS.";
-  const advice = error.storeCode === null ? " Check that it is running, and its entry in REDIS_SHARDS." : "";
+  const advice =
+    error.storeCode === null ? " Check that it is running, and its entry in REDIS_SHARDS." : "";
   return `It ${explainFailure(error)}.${advice}`;
 }
 

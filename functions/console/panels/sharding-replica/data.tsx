@@ -8,7 +8,14 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
 import { Fold, Table } from "../../view/data/layout-parts.tsx";
-import { describeLoss, formatLag, isMoving, type Migration, type Promotion, type Shard } from "./shards.ts";
+import {
+  describeLoss,
+  formatLag,
+  isMoving,
+  type Migration,
+  type Promotion,
+  type Shard,
+} from "./shards.ts";
 
 type KvProps = Pick<DataProps, "kv">;
 

@@ -7,7 +7,9 @@ export type Shard = ShardList["shards"][number];
 export type Migration = NonNullable<
   AnswerOf<"GET /sharding-replica/migrations/{migration}">["data"]
 >;
-export type Promotion = NonNullable<AnswerOf<"POST /sharding-replica/shards/{id}/failover">["data"]>;
+export type Promotion = NonNullable<
+  AnswerOf<"POST /sharding-replica/shards/{id}/failover">["data"]
+>;
 
 /** The shard of the local stack that has no slots at first. */
 export const SPARE_SHARD_ID = "shard-4";
