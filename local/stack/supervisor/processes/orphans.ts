@@ -66,8 +66,8 @@ export async function stopLeftovers(folder: string): Promise<readonly string[]> 
 }
 
 /**
- * Returns the `cluster_name` for a Postgres on this folder, which must be a real path. Released versions use the same
- * name.
+ * Returns the `cluster_name` for a Postgres on this folder, which must be a real path. It identifies a server that any
+ * installation has left running on that data, so it must not change.
  */
 export function clusterName(folder: string): string {
   return `${TITLE_PREFIX}${createHash("sha256").update(folder).digest("hex").slice(0, 16)}`;
