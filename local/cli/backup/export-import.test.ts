@@ -570,6 +570,7 @@ describe("the backup of a store", () => {
       const { text } = await importAll(
         bank.backup(
           async ({ pathname }) => {
+            if (pathname.endsWith("/idempotency-records")) return;
             calls.push(basename(pathname));
             if (calls.at(-1) === "batch") await beforeBatch?.(calls.length);
           },
@@ -584,7 +585,7 @@ describe("the backup of a store", () => {
     await bank.store.clear();
     expect(await restore()).toEqual(["600 0", "batch batch batch"]);
     await bank.store.clear({ prefix: "100" });
-    expect(await restore()).toEqual(["10 590", "batch keys batch keys keys keys keys"]);
+    expect(await restore()).toEqual(["10 590", "keys batch keys batch keys keys keys keys"]);
     await bank.store.clear({ prefix: "100" });
     // This writer wins the race against every batch, so the rest is written individually.
     const [counts] = await restore((count) => bank.store.set(`100${count}`, 2));
@@ -629,7 +630,7 @@ describe("the backup of a store", () => {
     // Seven stores fail after b has been restored, while j is still waiting.
     const writes = holdRequests("/batch");
     const failOthers: Intercept = async (url) => {
-      if (/stores\/[bj]\/|\/keys$/.test(url.pathname)) return undefined;
+      if (/stores\/[bj]\/|\/(?:keys|idempotency-records)$/.test(url.pathname)) return undefined;
       await writes.intercept(url);
       if (url.pathname.includes("/i/")) return undefined;
       return unavailable();
@@ -650,7 +651,7 @@ describe("the backup of a store", () => {
     const calls: string[] = [];
     const { text } = await importAll(bank.backup(({ pathname }) => calls.push(basename(pathname))));
     expect([calls, text]).toEqual([
-      ["keys", "batch", "batch"],
+      ["keys", "idempotency-records", "batch", "batch"],
       expect.stringContaining("5 records were written"),
     ]);
   });
