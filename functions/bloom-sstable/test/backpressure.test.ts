@@ -12,10 +12,10 @@ import { bloomSstable } from "../index.ts";
 
 /** `kv.store` in front of a Durable Object that handles writes and batches with the given function. */
 function storeBehind(answer: (batch: StoreBatch) => Promise<StoreWritten>) {
-  const writeBatch = async (batch: StoreBatch) => {
+  const applyBatch = async (batch: StoreBatch) => {
     return { kind: "answered", answer: await answer(batch) };
   };
-  const env = { SSTABLE_STORE: { getByName: () => ({ write: writeBatch, writeBatch }) } };
+  const env = { SSTABLE_STORE: { getByName: () => ({ write: applyBatch, applyBatch }) } };
   return patternsOf(bloomSstable)(env).store("load");
 }
 

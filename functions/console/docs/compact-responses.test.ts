@@ -15,7 +15,7 @@ describe("the document of the API reference", () => {
     const { paths } = withCompactResponses(JSON.parse(await reply.text()));
     expect(JSON.stringify(paths)).not.toContain('"$ref"');
     const { responses } = paths["/leaderboard/boards/{board}"]?.["put"] ?? {};
-    expect(responses?.["409"]).toEqual({ description: "Conflict `board_differs`" });
+    expect(responses?.["409"]).toEqual({ description: "Conflict `board_differs` `not_in_time`" });
     expect(Object.keys(responses?.["201"]?.content ?? {})).toEqual(["application/json"]);
     const { requestBody } = paths["/coordinator-ring/keys/{key}"]?.["put"] ?? {};
     expect(Object.keys(requestBody?.content ?? {})).toEqual(["text/plain", "*/*"]);

@@ -55,7 +55,7 @@ it.for([`${CONFIGS} -- node runner.cjs`, `-- node runner.cjs wrangler dev ${CONF
   },
 );
 
-it("does not override a Worker's local database through the command's environment", async () => {
+it("says that it overrides a Worker's local database, and how to keep it", async () => {
   const { dir } = projectFolder({
     "print.cjs": `console.log("exported: " + process.env.UPSTASH_REDIS_REST_URL);
 console.log(require("fs").readFileSync("site/.dev.vars", "utf8"));`,
@@ -70,5 +70,6 @@ console.log(require("fs").readFileSync("site/.dev.vars", "utf8"));`,
   const env = { ...process.env, UPSTASH_REDIS_REST_URL: undefined };
   const output = execFileSync(process.execPath, args, { cwd: dir, env, encoding: "utf8" });
   expect(output).toMatch(/UPSTASH_REDIS_REST_URL=.*127\.0\.0\.1/);
-  expect(output).toContain("exported: undefined");
+  expect(output).toContain("exported: http://127.0.0.1");
+  expect(output).toMatch(/overrides UPSTASH_REDIS_REST_URL from jobs.*into jobs\/\.dev\.vars/);
 });

@@ -31,12 +31,17 @@ const OF_A_USER = `
 describe("PGlite data from earlier versions", () => {
   const original = useTempDir();
   let parent: string;
+  let versionMax: string | undefined;
   beforeAll(async () => {
     const db = await PGlite.create({ dataDir: original, relaxedDurability: false });
     await db.exec(await readFile(SCHEMA, "utf8"));
     await db.exec(`INSERT INTO edge_kv_items (instance, tenant, id, value, version, updated_at)
       SELECT 'a', 'b', n, '{"n": 1.10}', 0, now() FROM generate_series(1, 100) n`);
     await db.exec(OF_A_USER);
+    const { rows } = await db.query<{ max: string }>(
+      "SELECT max(version)::text FROM edge_kv_items",
+    );
+    versionMax = rows[0]?.max;
     await db.close();
   });
   beforeEach(async () => {
@@ -51,7 +56,7 @@ describe("PGlite data from earlier versions", () => {
     const first = await openBuiltIn({ folder, main, log: (line) => output.push(line) });
     const ask = (text: string) => lastRows(single(first.database, text));
     expect(await ask("SELECT count(*), max(version), min(value::text) FROM edge_kv_items")).toEqual(
-      [["100", "100", '{"n": 1.10}']],
+      [["100", versionMax, '{"n": 1.10}']],
     );
     expect(await ask("SELECT * FROM cups ORDER BY id")).toEqual([
       [
