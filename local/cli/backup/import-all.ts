@@ -137,6 +137,7 @@ function conclude(
   const tenants = files.map(({ tenant }) => tenant);
   const exclusions = describeExclusions({
     patterns: backup.patterns ?? servedPatterns(backup),
+    mount: backup.mount,
   });
   const notices = [
     exclusions,

@@ -1,9 +1,12 @@
 /** @module The notices in which `export --all` and `import` list what a restore does not bring back. */
+import type { PatternId } from "../../../shared/patterns.ts";
 import type { ExportablePattern } from "./patterns/patterns.ts";
 
 interface Selection {
   /** The selected patterns, or null for all. */
   readonly patterns: readonly ExportablePattern[] | null;
+  /** The target's tooling mount, which lists the patterns that the app uses. */
+  readonly mount?: { readonly patterns: readonly string[] } | null | undefined;
 }
 
 export const NODE_BASED_PATTERNS = [
@@ -16,14 +19,17 @@ export const CACHE_NOTICE =
   "A restore leaves cached values in place. If kv.cached reads the restored data, invalidate its IDs with kv.forget, or wait until they expire.";
 
 /** Lists the kinds of data that a backup of the selected patterns does not include. */
-export function describeExclusions({ patterns }: Selection): string {
+export function describeExclusions({ patterns, mount }: Selection): string {
+  const uses = (name: PatternId) => mount?.patterns.includes(name) ?? true;
   const has = (...names: readonly ExportablePattern[]) =>
     names.some((name) => patterns?.includes(name) ?? true);
   const kinds: readonly (readonly [applies: boolean, text: string])[] = [
     [has("line-streams"), "messages: queued, delayed, unacknowledged and dead letters"],
+    [uses("session-store"), "sessions with their carts"],
+    [uses("distributed-lock"), "locks"],
     [
       true,
-      "sessions with their carts, locks, and idempotency keys, except those of a store's batches and increments",
+      `idempotency keys${has("bloom-sstable") ? ", except those of a store's batches and increments" : ""}`,
     ],
     [has("rate-limiting"), "rate limit usage and reservations"],
     [has("cache-aside"), "values of kv.cached, and rows whose id is not a valid item id"],
