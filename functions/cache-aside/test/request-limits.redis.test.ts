@@ -167,6 +167,7 @@ describe.for([
   );
 
   it.for(["stale", "get"])("all waiting refreshes of %s run after the response", async (method) => {
+    ids = ids.slice(0, 4);
     await visit({ method, ids, sent: [] });
     await expect.poll(filledIds).toEqual(ids);
     await visit({ method, order: "a loop with other work", ids, hangs: true });

@@ -30,7 +30,7 @@ it("runs two hanging refreshes, and replaces them only after five minutes", asyn
 });
 
 it("starts one refresh for each that ends, and leaves no timer behind", async () => {
-  const { started } = await queue(5);
+  const { started } = await queue(4);
   const counts = [];
   for (const end of started.values()) {
     end();
@@ -38,20 +38,20 @@ it("starts one refresh for each that ends, and leaves no timer behind", async ()
     await vi.advanceTimersByTimeAsync(0);
     counts.push(started.size);
   }
-  expect(counts).toEqual([3, 4, 5, 5, 5]);
+  expect(counts).toEqual([3, 4, 4, 4]);
   expect(vi.getTimerCount()).toBe(0);
 });
 
-it("drops a request's refreshes after eight turns, however long the request lasts", async () => {
+it("drops a request's refreshes after four turns, however long the request lasts", async () => {
   const { started, dropped } = await queue(100);
   for (const end of started.values()) {
     end();
     await vi.advanceTimersByTimeAsync(20_000);
   }
-  expect([started.size, dropped.length]).toEqual([8, 92]);
+  expect([started.size, dropped.length]).toEqual([4, 96]);
 });
 
-it("gives a long-running job eight turns a minute", async () => {
+it("gives a long-running job four turns a minute", async () => {
   const [request, random] = [{}, seededRandom(1)];
   const startedAtS: number[] = [];
   for (let second = 0; second < 120; second += 5) {
@@ -61,8 +61,8 @@ it("gives a long-running job eight turns a minute", async () => {
     });
     await vi.advanceTimersByTimeAsync(5_000);
   }
-  expect(startedAtS.filter((second) => second < 60)).toHaveLength(8);
-  expect(startedAtS.filter((second) => second >= 60)).toHaveLength(8);
+  expect(startedAtS.filter((second) => second < 60)).toHaveLength(4);
+  expect(startedAtS.filter((second) => second >= 60)).toHaveLength(4);
 });
 
 it("reaches every value of a page, even if no request gets past its first two", async () => {

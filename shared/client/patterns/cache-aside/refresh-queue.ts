@@ -16,10 +16,10 @@ import { LOAD_MS_MAX } from "./lease.ts";
 /** Leaves connections free even if each loader opens two. */
 const TURNS_MAX = 2;
 /**
- * Each takes two or three subrequests, to the source and to Redis. The library cannot tell when the request has responded,
- * so half of the Free plan's 50 always remain for its own calls.
+ * Each takes up to three subrequests, to the source and to Redis. The library can neither count the app's own nor tell when
+ * it has responded, so it leaves three quarters of the Free plan's 50.
  */
-const TURNS_PER_REQUEST = 8;
+const TURNS_PER_REQUEST = 4;
 /** A request that still reads expired values after this long is a long-running job, and gets its turns again. */
 const RENEWAL_MS = 60_000;
 /** As many reads as fit into one request to Postgres. */
