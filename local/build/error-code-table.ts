@@ -11,7 +11,7 @@
  */
 import { globSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
-import type { ClientCode } from "../../shared/client/problem.ts";
+import type { ClientCode, UndeclaredCode } from "../../shared/client/problem.ts";
 import { PATTERNS } from "../../shared/patterns.ts";
 import { ROOT } from "../command-support/install-location.ts";
 import { type ApiDocument, problemsByStatus } from "./generate-client-types.ts";
@@ -24,8 +24,7 @@ const CLIENT_CODES: Readonly<Record<ClientCode, Row>> = {
   not_the_service: ["any status", "client"],
 };
 
-/** No endpoint declares these, because they come from the router or a middleware. */
-const UNDECLARED_CODES: Readonly<Record<string, Row>> = {
+const UNDECLARED_CODES: Readonly<Record<UndeclaredCode, Row>> = {
   caller_denied: ["403", "`upstashRateLimit()`"],
   method_not_allowed: ["405", "router"],
   no_such_endpoint: ["404", "router"],

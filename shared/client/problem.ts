@@ -4,6 +4,7 @@
  */
 import { asRecord } from "../kernel/as-record.ts";
 import { BrandedError } from "../kernel/isolate-wide.ts";
+import type { CommonCode, Operations } from "./api.ts";
 import { argumentDetail } from "./methods/argument-errors.ts";
 
 export interface Problem<Code extends string = string> {
@@ -66,12 +67,26 @@ export function isUnavailable({ code, retryable, overQuota = false }: Problem): 
 /** Errors that the client detects itself. */
 export type ClientCode = "bad_path" | "no_answer" | "not_the_service";
 
+/** No endpoint declares these, because they come from the router or a middleware. */
+export type UndeclaredCode =
+  | "caller_denied"
+  | "method_not_allowed"
+  | "no_such_endpoint"
+  | "store_unavailable";
+
+/** Every code in `docs/errors.md`, so that a misspelled one does not compile. */
+export type ErrorCode =
+  | Operations[keyof Operations]["code"]
+  | CommonCode
+  | ClientCode
+  | UndeclaredCode;
+
 /** Thrown by a method when its call is rejected or fails. Branch on `code`; `detail` says what to do. */
 export class KvError extends BrandedError {
   protected static override readonly brand: string = "KvError@1";
   override readonly name: string = "KvError";
   /** Stable, so you can branch on it. `docs/errors.md` lists the codes. */
-  declare readonly code: string;
+  declare readonly code: ErrorCode;
   /** What is wrong, and what to do. */
   declare readonly detail: string;
   /** HTTP status; 0 if there was no response. */
@@ -87,7 +102,7 @@ export class KvError extends BrandedError {
   /** Which parts of the request are wrong. */
   declare readonly errors?: Problem["errors"];
   /** The service's complete error, with fields such as the `holder` of a lock. */
-  declare readonly problem: Problem;
+  declare readonly problem: Problem<ErrorCode>;
 
   constructor(problem: Problem) {
     const detail = argumentDetail(problem);

@@ -1,6 +1,11 @@
 import { describe, expectTypeOf, it } from "vitest";
-import type { Client } from "../index.ts";
+import type { Client, KvError } from "../index.ts";
 import type { Invoke } from "../methods/invoke.ts";
+
+it("types the code of a thrown error", () => {
+  expectTypeOf<"out_of_range" | "no_answer" | "caller_denied">().toExtend<KvError["code"]>();
+  expectTypeOf<"out_of_rang">().not.toExtend<KvError["code"] | KvError["problem"]["code"]>();
+});
 
 /** Never called: the compiler checks it. */
 async function calls({ request }: Client) {

@@ -69,7 +69,7 @@ export class SimulatedKey<Value> {
       clock: () => world.clock() + this.computedMs,
       random: world.random,
       keepAlive: (work) => work,
-      isOwnLimit: ({ code }) => code === "subrequests",
+      isOwnLimit: ({ code }) => String(code) === "subrequests",
       pause(ms, abort) {
         counts.polls += 1;
         return inRequest(world.sleep(ms), abort).catch(() => {});
