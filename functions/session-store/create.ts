@@ -54,6 +54,7 @@ export interface CreateSessionOptions extends SessionTimeouts {
   readonly device: string | null;
   /** Whether the session belongs to a visitor who has not signed in. A later sign-in by any user may adopt it. */
   readonly isGuest?: boolean | undefined;
+  readonly endsWithBrowser?: boolean | undefined;
   /**
    * The cookie of the session to adopt, which must belong to a guest or to the same user. If it is null or its session
    * has ended, nothing is adopted.
@@ -140,6 +141,7 @@ export async function createSession(
     userHash: hashUserId(userId),
     publicId: reply.publicId,
     token: deriveToken(secret, nonce),
+    endsWithBrowser: options.endsWithBrowser,
   };
   return { ...reply, cookie: signCookie(context, cookie, { kid, secret }) };
 }

@@ -72,6 +72,10 @@ export const CreateBody = z
     absoluteMs: TimeoutMs.optional().meta({
       description: `Absolute timeout: the session and its cookie expire this long after creation, regardless of use. Default: ${SESSION_POLICY.absoluteMs}, 12 hours`,
     }),
+    endsWithBrowser: z.boolean().optional().meta({
+      description:
+        "Sets the cookie without `Max-Age`, also after a rotation, so that the browser deletes it when it closes. The timeouts still apply",
+    }),
     guest: z.boolean().optional().meta({
       description:
         "Marks the session of a visitor who has not signed in. `userId` must then be unique to the visitor, such as a random id",

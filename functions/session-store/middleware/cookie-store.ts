@@ -13,8 +13,8 @@ export interface CookieStore {
 }
 
 export interface CookieAttributes {
-  /** In seconds. Zero deletes the cookie. */
-  maxAge: number;
+  /** In seconds. Zero deletes the cookie. Absent if it ends with the browser. */
+  maxAge?: number;
   domain?: string;
   path: string;
   httpOnly: boolean;
@@ -37,8 +37,9 @@ export function readFromStore(store: CookieStore | undefined, name: string): str
 /** @param header a `Set-Cookie` header from `setCookie` */
 export function writeToStore(store: CookieStore, header: string): void {
   const { name, value, domain } = parseSetCookie(header);
+  const maxAge = /; Max-Age=(\d+)/.exec(header)?.[1];
   store.set(name, value, {
-    maxAge: Number(/; Max-Age=(\d+)/.exec(header)?.[1]),
+    ...(maxAge === undefined ? {} : { maxAge: Number(maxAge) }),
     ...(domain === undefined ? {} : { domain }),
     path: "/",
     httpOnly: true,

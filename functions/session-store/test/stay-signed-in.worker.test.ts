@@ -14,6 +14,40 @@ const MONTHS = { idleMs: 30 * DAY_MS, absoluteMs: 365 * DAY_MS };
 const maxAgeOf = ({ headers }: TestResponse) =>
   Number(/; Max-Age=(\d+);/.exec(headers.getSetCookie()[0] ?? "")?.[1]);
 
+describe("a cookie that ends with the browser", () => {
+  const attributesOf = ({ headers }: TestResponse) =>
+    headers.getSetCookie().map((line) => line.slice(line.indexOf(";")));
+  const ATTRIBUTES = ["; Path=/; HttpOnly; Secure; SameSite=Lax"];
+
+  it("has no Max-Age, whichever call sets it", async ({ expect }) => {
+    const browser = openBrowser(service);
+    const begun = await browser.signIn(newUser(), { endsWithBrowser: true });
+    expect(attributesOf(begun)).toEqual(ATTRIBUTES);
+    const old = browser.cookie;
+    const calls = [
+      ["POST", "/session/rotate", undefined],
+      ["GET", "/session", undefined],
+      ["GET", "/sessions", undefined],
+      ["PATCH", "/session", { set: { a: 1 } }],
+      ["PUT", "/session/cart/pen", { quantity: 1 }],
+      ["DELETE", "/sessions", undefined],
+    ] as const;
+    for (const [method, path, body] of calls) {
+      const reply = await browser.call(method, path, { body, headers: { Cookie: old } });
+      expect([path, reply.status, attributesOf(reply)]).toEqual([path, 200, ATTRIBUTES]);
+    }
+    const login = await browser.call("POST", "/session/rotate", { body: { reason: "login" } });
+    expect(attributesOf(login)).toEqual(ATTRIBUTES);
+    expect(maxAgeOf(await browser.call("DELETE", "/session"))).toBe(0);
+  });
+
+  it("cannot be turned into a lasting one", async ({ expect }) => {
+    const browser = await openSignedIn(service, { endsWithBrowser: true });
+    const headers = { Cookie: browser.cookie.replace("=1b+", "=1+") };
+    expect(await browser.call("GET", "/session", { headers })).toMatchObject({ status: 401 });
+  });
+});
+
 describe("a user who wants to stay signed in", () => {
   it("gets a session and a cookie with the lifetime that the backend sets", async ({ expect }) => {
     const browser = openBrowser(service);

@@ -37,6 +37,18 @@ function newRequest(sent: Record<string, string> = {}) {
   };
 }
 
+it("gives a cookie that ends with the browser no maxAge, also after a rotation", async ({
+  expect,
+}) => {
+  const { visit, set } = newRequest({ Origin: ORIGIN });
+  await visit((visitor) => visitor.signInOrThrow({ userId: "ann", endsWithBrowser: true }));
+  await visit(({ session }) => session?.rotateOrThrow("periodic"));
+  await visit(({ session }) => session?.rotateOrThrow("login"));
+  const attributes = { path: "/", httpOnly: true, secure: true, sameSite: "lax" };
+  const cookies = new Map(set.mock.calls.map(([, value, given]) => [value, given]));
+  expect([...cookies.values()]).toStrictEqual([attributes, attributes, attributes]);
+});
+
 describe("withSession with a cookie store", () => {
   const signInAndThrow = (thrown: unknown) => (visitor: Visitor) =>
     signIn(visitor).then(() => Promise.reject(thrown));

@@ -88,6 +88,7 @@ const ofSignIn: LeftOut<SignIn> = {
   device: none,
   idleMs: none,
   absoluteMs: none,
+  endsWithBrowser: none,
 };
 
 const caller = () => ({ tenant: "shop", scopes: ["read", "write"] as const });
