@@ -1,7 +1,7 @@
 /**
  * @module
- * Alerts: conditions that cause errors for users and need an operator to resolve. `docs/on-call.md` explains each
- * cause.
+ * Alerts: conditions that cause errors for users and need an operator to resolve. The table of their causes in
+ * `docs/on-call.md` is generated from the comments here and in `failure-cause.ts`.
  */
 import type { Config } from "../../shared/config/config.ts";
 import type {
@@ -33,6 +33,21 @@ export interface Findings
  */
 const CONFIRM_AFTER_MS = 30_000;
 
+// @alert wrong_secret, not_configured: A feature fails: a secret, variable or Durable Object is missing or malformed |
+//   The response's `configuration`, or the log, names it. Run `npx wrangler secret put NAME`, correct the variable or
+//   [declare the Durable Object](docs/getting-started.md#durable-objects), then deploy
+// @alert redis_empty: Everyone is signed out, and boards are empty | [Restore the main
+//   Redis](docs/recovery.md#the-main-redis-is-empty)
+// @alert consumer_stopped: Jobs wait, because nobody polls their group | Send a message to [wake a handler or
+//   webhook](docs/recovery.md#wake-consumers-after-a-restore). Restart any other consumer. If it is obsolete, run `kv
+//   DELETE /line-streams/topics/TOPIC/groups/GROUP`
+// @alert dead_letters: A job has failed for good | Read `lastError` with `kv GET
+//   /line-streams/topics/TOPIC/groups/GROUP/dead-letters`, and fix the cause. Then
+//   [redrive](docs/guides/failed-messages.md#redrive-dead-letters) up to 1,000 with `kv POST
+//   /line-streams/topics/TOPIC/groups/GROUP/dead-letters/redrive -d '{}'`, or delete one with `kv POST
+//   /line-streams/topics/TOPIC/groups/GROUP/dead-letters/discard -d '{"ids":["ID"]}'`
+// @alert outbox_stalled: Writes succeed, but their jobs do not start | [Unblock the store's
+//   messages](docs/recovery.md#a-stores-messages-are-stuck)
 export function evaluateAlerts(
   config: Config,
   findings: Findings | null,

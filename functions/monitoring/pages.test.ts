@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, it } from "vitest";
 import { readConfig } from "../../shared/config/config.ts";
-import { PERMANENT_CAUSES } from "../../shared/protocols/metrics/health-signals.ts";
 import { healthText, prometheusText } from "../http/metrics/prometheus.ts";
 import { evaluateAlerts } from "./alerts.ts";
 
@@ -41,10 +40,5 @@ describe("the on-call pages", () => {
     expect(text).toContain(JSON.stringify({ cause: corrupt?.cause, detail: corrupt?.detail }));
     const metrics = healthText({}, [["alarm", { cause: `${dead?.cause}`, ...dead?.labels }, 1]]);
     expect(text).toContain(/^edge_kv_alarm.*/m.exec(metrics)?.[0]);
-  });
-
-  it("explain what to do for each persistent cause", ({ expect }) => {
-    const text = page("on-call.md");
-    expect([...PERMANENT_CAUSES].filter((cause) => !text.includes(`\`${cause}\``))).toEqual([]);
   });
 });

@@ -6,14 +6,11 @@
  *     // @error board_full: The board has no room for another member. Remove members, or use
  *     //   [another board](functions/leaderboard/README.md).
  *
- * Links start at the repository's root. A code that several patterns define has one comment, which must hold for all of
- * them. These are line comments because the build strips those, whereas doc comments would reach users' bundles.
+ * A code that several patterns define has one comment, which must hold for all of them.
  */
-import { globSync, readFileSync } from "node:fs";
-import { join, posix } from "node:path";
 import type { ClientCode, UndeclaredCode } from "../../shared/client/problem.ts";
 import { PATTERNS } from "../../shared/patterns.ts";
-import { ROOT } from "../command-support/install-location.ts";
+import { findExplanations } from "./explanations.ts";
 import { type ApiDocument, problemsByStatus } from "./generate-client-types.ts";
 
 type Row = readonly [status: string, source: string];
@@ -34,12 +31,6 @@ const UNDECLARED_CODES: Readonly<Record<UndeclaredCode, Row>> = {
 /** If more patterns than this share a code, the table does not list them individually. */
 const NAMED_PATTERNS_MAX = 4;
 
-/** Returns the text of the files that may define an error. */
-export function readErrorSources(): string[] {
-  const paths = globSync("{functions,shared}/**/*.ts", { cwd: ROOT, exclude: ["**/*.test.ts"] });
-  return paths.map((path) => readFileSync(join(ROOT, path), "utf8"));
-}
-
 /** @throws unless `sources` explain every code exactly once, and no others */
 export function errorCodeTable({ paths = {} }: ApiDocument, sources: readonly string[]): string {
   const declared = Object.entries(paths).flatMap(([path, methods]) =>
@@ -54,11 +45,11 @@ export function errorCodeTable({ paths = {} }: ApiDocument, sources: readonly st
     const ids = PATTERNS.map(({ id }) => id).filter((id) => uses.some((use) => use.prefix === id));
     rows.set(code, [statuses.join(", "), describePatterns(ids)]);
   }
-  const explanations = sources.flatMap(parseExplanations);
-  const unknown = explanations.find(({ code }) => !rows.has(code));
-  if (unknown) throw new Error(`${unknown.code} has an @error comment, but is not a known code.`);
+  const explanations = findExplanations("error", sources);
+  const unknown = explanations.find(({ name }) => !rows.has(name));
+  if (unknown) throw new Error(`${unknown.name} has an @error comment, but is not a known code.`);
   const lines = [...rows].map(([code, [status, source]]) => {
-    const [explanation, duplicate] = explanations.filter((one) => one.code === code);
+    const [explanation, duplicate] = explanations.filter((one) => one.name === code);
     if (!explanation || duplicate) {
       throw new Error(`${code} needs exactly one "// @error ${code}: Meaning. Remedy." comment.`);
     }
@@ -66,16 +57,6 @@ export function errorCodeTable({ paths = {} }: ApiDocument, sources: readonly st
   });
   // A single column, because on a phone the longest code leaves no room for a second.
   return ["| Code, meaning and what to do |", "|---|", ...lines.sort()].join("\n");
-}
-
-function parseExplanations(source: string): { code: string; text: string }[] {
-  const comments = source.matchAll(/\/\/ @error (\w+): (.+(?:\n *\/\/ {3}.+)*)/g);
-  return [...comments].map(([, code = "", text = ""]) => ({
-    code,
-    text: text
-      .replace(/\n *\/\/ +/g, " ")
-      .replace(/(?<=\]\()[^)]+/g, (path) => posix.relative("docs", path)),
-  }));
 }
 
 function describePatterns(ids: readonly string[]): string {
