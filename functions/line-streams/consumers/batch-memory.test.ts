@@ -28,6 +28,16 @@ it("frees what a batch does not need", () => {
   expect(memory.reserve("late", 0)).toBeGreaterThan(0);
 });
 
+it("lets waiting groups keep half of it, with room that only searches get", () => {
+  const { memory, ids } = fill();
+  const keep = (isSearch: boolean) =>
+    ids.slice(0, 8).filter((id) => memory.keepWhileWaiting(id, { isSearch }));
+  expect(keep(false)).toEqual(ids.slice(0, 2));
+  expect(keep(true)).toEqual(ids.slice(0, 4));
+  memory.shrink("group-0", 0);
+  expect(memory.keepWhileWaiting("group-4", { isSearch: true })).toBe(true);
+});
+
 it("lets a restarted object replace its reservation", () => {
   expect(fill().memory.reserve("group-0", 0)).toBeGreaterThan(0);
 });

@@ -11,12 +11,20 @@ export const BATCH_BYTES_MAX = 1_000_000;
 export const ALL_BATCHES_BYTES_MAX = 8_000_000;
 /** A fetch gets at most this share of the free memory, so that a few hanging handlers cannot block all other groups. */
 const FREE_SHARE_MAX = 1 / 4;
+/** The share of the memory that groups may keep while they wait for a rate limit. Only searches get its second half. */
+const WAITING_SHARE_MAX = 1 / 2;
 /** An object that is reset releases nothing. A live one renews its reservation at each alarm, which can be a minute late. */
 export const RESERVATION_TTL_MS = 90_000;
 
+interface Reservation {
+  bytes: number;
+  expiresAtMs: number;
+  isKept?: boolean;
+}
+
 /** Reservations are keyed by the object's ID, so a restarted object replaces its predecessor's. */
 export class BatchMemory {
-  readonly #reservations = new Map<string, { bytes: number; expiresAtMs: number }>();
+  readonly #reservations = new Map<string, Reservation>();
 
   /** Returns how many bytes the object may fetch, or 0 if that would be too few for the largest message. */
   reserve(objectId: string, nowMs: number): number {
@@ -31,13 +39,17 @@ export class BatchMemory {
     return bytes;
   }
 
-  /** Whether more than half of the memory is reserved. */
-  get isScarce(): boolean {
-    const reservedBytes = [...this.#reservations.values()].reduce(
-      (sum, { bytes }) => sum + bytes,
-      0,
-    );
-    return reservedBytes > ALL_BATCHES_BYTES_MAX / 2;
+  /**
+   * Returns whether the object may keep its batch while it waits. Once it may, it can finish that batch. Running calls
+   * are not counted, so some search always keeps its place.
+   */
+  keepWhileWaiting(objectId: string, { isSearch }: { readonly isSearch: boolean }): boolean {
+    const own = this.#reservations.get(objectId);
+    if (!own) return true;
+    let keptBytes = own.bytes;
+    for (const { bytes, isKept } of this.#reservations.values()) if (isKept) keptBytes += bytes;
+    own.isKept ||= keptBytes <= (ALL_BATCHES_BYTES_MAX * WAITING_SHARE_MAX) / (isSearch ? 1 : 2);
+    return own.isKept;
   }
 
   shrink(objectId: string, bytes: number): void {

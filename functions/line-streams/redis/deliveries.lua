@@ -6,11 +6,14 @@
 -- Takes the place of the nonce when no receipt is valid.
 local NO_NONCE = '-'
 
--- Decodes a stream entry. Only a redriven message names a group, and it is for that group alone.
+-- Decodes a stream entry. Only a redriven message names a group, and it is for that group alone. It also has the
+-- id under which it first became a dead letter, unless a release before format 22 redrove it.
 local function decode_message(entry)
   local id, fields = entry[1], entry[2]
-  local _, payload, _, key, _, group_name, _, group_revision = unpack(fields)
-  return { id = id, payload = payload, key = key, group_name = group_name, group_revision = group_revision }
+  local _, payload, _, key, _, group_name, _, revision, _, first_id = unpack(fields)
+  local message = { id = id, payload = payload, key = key, first_id = first_id }
+  message.group_name, message.group_revision = group_name, revision
+  return message
 end
 
 -- Decodes a record of `held`. `count` is how often the message has been delivered.

@@ -3,7 +3,7 @@
 --
 -- `call` has the fields dead_key, letters_key, letters_max and now, and optionally error_text and is_permanent. Without
 -- error_text, the error stored in `held` is used. A letter is [deliveries, died_at_ms, holder, key, payload, last error
--- or '', 1 if permanent]. A stored letter may have only the first five.
+-- or '', 1 if permanent, first id if it was redriven]. A stored letter may have only the first five.
 --
 -- add_letter returns false if the group or the store has no room for the letter, and otherwise appends its name to
 -- call.new_letters.
@@ -28,6 +28,7 @@ local function add_letter(call, partition, delivery)
   local last_error = call.error_text or redis.call('HGET', partition.held_key, 'e ' .. id) or ''
   local permanent = call.is_permanent and 1 or 0
   local letter = { delivery.count, call.now, delivery.holder, message.key, message.payload, last_error, permanent }
+  letter[8] = message.first_id
   if type(redis.pcall('HSET', call.letters_key, name, cjson.encode(letter))) ~= 'number' then
     return false
   end

@@ -63,8 +63,8 @@ for at = 7, #ARGV, 2 do
   local name = ARGV[at + 1]
   local letter = not is_full[stream_index] and redis.call('HGET', letters_key, name)
   local fields = letter and cjson.decode(letter)
-  local id = fields
-    and redis.pcall('XADD', KEYS[4 + stream_index], '*', 'p', fields[5], 'k', fields[4], 'g', group_name, 'r', revision)
+  local entry = fields and { 'p', fields[5], 'k', fields[4], 'g', group_name, 'r', revision, 'f', fields[8] or name }
+  local id = entry and redis.pcall('XADD', KEYS[4 + stream_index], '*', unpack(entry))
   if type(id) == 'string' then
     redis.call('HDEL', letters_key, name)
     redis.call('ZREM', dead_key, name)

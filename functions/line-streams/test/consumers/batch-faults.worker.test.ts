@@ -1,9 +1,9 @@
-/** Runs `handleAll` through a seeded mix of bad messages, rate limits, outages, timeouts and evictions, on the Free plan. */
+/** Runs `handleAll` through a seeded mix of bad messages, rate limits, outages, timeouts, evictions and deploys, on the Free plan. */
 import { afterEach, beforeEach, it, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import { PermanentError, RetryAfterError } from "../../consumers/index.ts";
-import { createBatchedTopic, limitSubrequests, numbered } from "./batch-fixture.ts";
+import { createBatchedTopic, limitSubrequests, numbered, skipWaits } from "./batch-fixture.ts";
 import { until } from "./fixture.ts";
 
 const COUNT = 96;
@@ -12,22 +12,26 @@ const DEFECTS = ["throws", "throws", "permanent", "fails", "hangs", "crashes"] a
 const FAULTS = ["outage", "timeout", "eviction", "greed"] as const;
 
 const RETRY_AFTER_MS = 60;
+/** Deploys arrive during waits. An eviction stands for one that interrupts a call. */
+const DEPLOYS_MAX = 12;
 
 /**
- * A limit of a few calls in each window, of which other clients may take some or all. A window ends when the delay of
- * its first rejection has passed, so a stalled machine changes nothing.
+ * A limit of a few calls in each window, of which other clients may take some or all. A window begins with its first
+ * rejection, so a stalled machine changes nothing. The delay that it names does not depend on the window.
  */
-function drawRateLimit(random: () => number) {
+function drawRateLimit(random: () => number, windowMs = RETRY_AFTER_MS, clock = Date.now) {
   const callsPerWindow = 2 + Math.floor(random() * 6);
   const othersShare = random() < 0.3 ? 0 : 0.5 * random();
+  // Several long windows in a row would be an outage.
+  const takenChance = windowMs === RETRY_AFTER_MS ? othersShare : 0;
   let callsLeft = 0;
   let opensAtMs: number | undefined;
   const limit = {
     rejections: 0,
     earlyCalls: 0,
     check() {
-      if (opensAtMs !== undefined && Date.now() >= opensAtMs) {
-        callsLeft = random() < othersShare ? 0 : Math.ceil(callsPerWindow * (1 - othersShare));
+      if (opensAtMs !== undefined && clock() >= opensAtMs) {
+        callsLeft = random() < takenChance ? 0 : Math.ceil(callsPerWindow * (1 - othersShare));
         opensAtMs = undefined;
       }
       if (opensAtMs !== undefined) limit.earlyCalls += 1;
@@ -35,7 +39,7 @@ function drawRateLimit(random: () => number) {
       if (callsLeft >= 0) return;
       limit.rejections += 1;
       // A timer may fire slightly early by this clock.
-      opensAtMs ??= Date.now() + RETRY_AFTER_MS - 10;
+      opensAtMs ??= clock() + windowMs - 10;
       throw new RetryAfterError("Too many requests", RETRY_AFTER_MS);
     },
   };
@@ -46,20 +50,30 @@ beforeEach(() => void [spyOnLog("warn"), spyOnLog("error")]);
 afterEach(() => void vi.restoreAllMocks());
 
 it.for([
-  { seed: 1, maxDeliveries: 1 },
-  { seed: 2, maxDeliveries: 2 },
-  { seed: 3, maxDeliveries: 3 },
+  { seed: 1, maxDeliveries: 1, windowMs: RETRY_AFTER_MS },
+  { seed: 2, maxDeliveries: 2, windowMs: RETRY_AFTER_MS },
+  { seed: 3, maxDeliveries: 3, windowMs: RETRY_AFTER_MS },
+  { seed: 4, maxDeliveries: 1, windowMs: 60_000 },
+  { seed: 5, maxDeliveries: 2, windowMs: 240_000 },
 ])(
   "handles every good message, and dead-letters only bad ones while the destination is up: %j",
   { tags: ["race"], timeout: 120_000 },
-  async ({ seed, maxDeliveries }, { expect }) => {
+  async ({ seed, maxDeliveries, windowMs }, { expect }) => {
     const random = seededRandom(seed);
     const pick = (count: number) => Math.floor(random() * count);
     const defects = new Map(DEFECTS.map((defect, at) => [at * 16 + pick(16), defect]));
     const runStart = pick(COUNT);
     for (const { payload } of numbered(1 + pick(COUNT - runStart), runStart))
       if (!defects.has(payload)) defects.set(payload, "throws");
-    const limit = drawRateLimit(random);
+    let deploys = 0;
+    // A long window takes dozens of waits.
+    const deployChance = windowMs === RETRY_AFTER_MS ? 0.3 : 0.01;
+    const clock = skipWaits(() => {
+      if (deploys === DEPLOYS_MAX || (deploys > 0 && random() > deployChance)) return;
+      deploys += 1;
+      return () => plan.state?.storage.sync().then(crash);
+    });
+    const limit = drawRateLimit(random, windowMs, clock);
     // Each fault strikes once at the start, and then at random.
     const firstFaults = [...FAULTS];
     const laterFaults = [...FAULTS, ...FAULTS];
@@ -141,6 +155,7 @@ it.for([
     expect(stored.size).toBe(COUNT - defects.size);
     expect(reached).toEqual(new Set([...DEFECTS, ...FAULTS]));
     expect(plan.rejected).toBeGreaterThan(0);
+    expect(deploys).toBeGreaterThan(1);
     expect(limit.rejections).toBeGreaterThan(0);
   },
 );

@@ -6,6 +6,7 @@ import {
   type ConsumedBatchMessage,
   consumers,
 } from "../../consumers/index.ts";
+import { RateLimitWait } from "../../consumers/rate-limit-wait.ts";
 import { createConsumedTopic, redis, until } from "./fixture.ts";
 
 export const numbered = (length: number, from = 0) =>
@@ -47,6 +48,28 @@ export function createBatchedTopic({
       await runDurableObjectAlarm(consumed.object()).catch(() => {});
     },
   };
+}
+
+/**
+ * Makes each wait for a rate limit pass at once, on the returned clock.
+ *
+ * @param interrupt may return a function that restarts the object in the middle of this wait
+ */
+export function skipWaits(interrupt: () => (() => unknown) | undefined = () => undefined) {
+  const { start } = RateLimitWait.prototype;
+  let skippedMs = 0;
+  vi.spyOn(RateLimitWait.prototype, "start").mockImplementation(function (
+    this: RateLimitWait,
+    requestedMs,
+  ) {
+    const { waitedMs } = this;
+    if (start.call(this, requestedMs) === null) return null;
+    this.skip();
+    skippedMs += this.waitedMs - waitedMs;
+    const restart = interrupt();
+    return new Promise((resolve) => setTimeout(restart ?? resolve));
+  });
+  return () => skippedMs;
 }
 
 /** Calls `listen` before each alarm of a consumer's object. */

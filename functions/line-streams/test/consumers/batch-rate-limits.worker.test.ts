@@ -5,14 +5,14 @@ import {
   batchMemory,
 } from "../../consumers/batch-memory.ts";
 import { RetryAfterError } from "../../consumers/index.ts";
+import { MessageFetcher } from "../../consumers/message-fetcher.ts";
 import {
   FALLBACK_DELAY_MS,
   RateLimitWait,
   WAITED_MS_MAX,
-  WAITS_MAX,
 } from "../../consumers/rate-limit-wait.ts";
-import { createBatchedTopic, numbered } from "./batch-fixture.ts";
-import { collectLog, createConsumedTopic, until } from "./fixture.ts";
+import { createBatchedTopic, limitSubrequests, numbered, skipWaits } from "./batch-fixture.ts";
+import { collectLog, createConsumedTopic, gate, until } from "./fixture.ts";
 
 const logged = collectLog();
 afterEach(() => void vi.restoreAllMocks());
@@ -37,13 +37,14 @@ it("waits from the first call on, at no delivery's cost, and logs that once", as
   expect(logged).toEqual([expect.stringContaining("the group waits")]);
 });
 
-it("keeps its place in a search, which takes more waits than it would allow in a row", async ({
+it("keeps its place in a search, which waits for longer than it would in a row", async ({
   expect,
 }) => {
+  const clock = skipWaits();
   const { topic, calls, drained, deadPayloads } = createBatchedTopic({
     maxDeliveries: 1,
     handleAll(messages) {
-      if (calls.length % 2 === 0) return limited(1);
+      if (calls.length % 2 === 0) return limited(20_000);
       if (messages.some(({ payload }) => payload !== 0)) throw new Error("Bad row");
       return undefined;
     },
@@ -51,7 +52,7 @@ it("keeps its place in a search, which takes more waits than it would allow in a
   await topic.sendAll(numbered(30));
   await drained();
   expect(await deadPayloads()).toEqual(numbered(29, 1).map(({ payload }) => payload));
-  expect(calls.length).toBeGreaterThan(2 * WAITS_MAX);
+  expect(clock()).toBeGreaterThan(WAITED_MS_MAX);
   // Each limited call is repeated unchanged.
   const sizes = calls.map(({ length }) => length);
   expect(sizes.filter((_, at) => at % 2 === 1)).toEqual(
@@ -62,14 +63,24 @@ it("keeps its place in a search, which takes more waits than it would allow in a
 it("stops waiting for a destination that only asks for delays, until it accepts a call", async ({
   expect,
 }) => {
+  const clock = skipWaits();
   let acceptsFrom = Infinity;
-  const { topic, calls, sizes, drained, deadPayloads } = createBatchedTopic({
+  const { topic, calls, drained, deadPayloads } = createBatchedTopic({
     maxDeliveries: 3,
     handleAll: () => (calls.length < acceptsFrom || calls.length === acceptsFrom + 1) && limited(1),
   });
   await topic.send(0);
   await drained();
-  expect([sizes(), await deadPayloads()]).toEqual([Array(WAITS_MAX + 3).fill(1), [0]]);
+  expect(await deadPayloads()).toEqual([0]);
+  expect(
+    calls
+      .flat()
+      .map(({ deliveries }) => deliveries)
+      .slice(-4),
+  ).toEqual([1, 1, 2, 3]);
+  expect(calls.length).toBeLessThan(50);
+  expect(clock()).toBeGreaterThanOrEqual(300_000);
+  expect(clock()).toBeLessThanOrEqual(WAITED_MS_MAX);
   acceptsFrom = calls.length + 1;
   for (const payload of [1, 2]) {
     await topic.send(payload);
@@ -135,6 +146,65 @@ it("leaves a pause in force that began during the wait", async ({ expect }) => {
   expect([calls.length, await deadPayloads()]).toEqual([2, []]);
 });
 
+it("counts no delivery and suspects no message if deploys interrupt its waits", async ({
+  expect,
+}) => {
+  let deploys = 0;
+  skipWaits(() => async () => {
+    await plan.state?.storage.sync();
+    deploys += 1;
+    plan.state?.abort();
+  });
+  const { topic, object, calls, restart, drained } = createBatchedTopic({
+    handleAll(messages) {
+      if (calls.length === 1) for (const { fail } of messages) fail(outage);
+      return calls.length > 1 && deploys < 2 && limited(20_000);
+    },
+  });
+  const outage = new Error("Down");
+  const plan = limitSubrequests(object());
+  await topic.sendAll(numbered(5).map((message) => ({ ...message, key: "one partition" })));
+  for (const count of [1, 2]) {
+    await until(() => deploys === count);
+    plan.sent = -Infinity;
+    await restart();
+  }
+  plan.end();
+  await drained();
+  expect(calls.map((call) => call.map(({ deliveries }) => deliveries))).toEqual(
+    [1, 2, 2, 2].map((deliveries) => Array(5).fill(deliveries)),
+  );
+});
+
+it.for([
+  { during: "wait", isRecreated: false },
+  { during: "wait", isRecreated: true },
+  { during: "search", isRecreated: false },
+])(
+  "starts no call with the messages of a destroyed topic: %j",
+  async ({ during, isRecreated }, { expect }) => {
+    const destroyed = gate();
+    const { topic, calls, drained } = createBatchedTopic({
+      async handleAll() {
+        if (calls.length > 1) return;
+        await destroyed.pass();
+        await (during === "wait" ? limited(1) : Promise.reject(new Error("Bad row")));
+      },
+    });
+    const stopped = vi.spyOn(MessageFetcher.prototype, "isStopped");
+    await topic.sendAll(numbered(5));
+    await until(() => calls.length === 1);
+    await topic.destroy();
+    if (isRecreated) await topic.send("new");
+    destroyed.open();
+    await until(() => stopped.mock.settledResults[0]?.type === "fulfilled");
+    if (!isRecreated) await topic.send("new");
+    await until(() => calls.length > 1);
+    await drained();
+    expect(calls.slice(1).flat()).toMatchObject([{ payload: "new" }]);
+  },
+);
+
 it("delays only the message that was passed to fail, or that handle threw for", async ({
   expect,
 }) => {
@@ -159,31 +229,38 @@ it("delays only the message that was passed to fail, or that handle threw for", 
   ]);
 });
 
-it("leaves memory for other groups during long waits, and loses no delivery over that", async ({
-  expect,
-}) => {
-  let isLimited = true;
-  const handleAll = () => isLimited && limited(240_000);
-  // A fetch gets only a share of the free memory, so it takes this many groups to use it up.
-  const groupCount = (3 * ALL_BATCHES_BYTES_MAX) / BATCH_BYTES_MAX;
-  const waiting = Array.from({ length: groupCount }, () =>
-    createBatchedTopic({ maxDeliveries: 1, handleAll }),
-  );
-  for (const { topic, calls } of waiting) {
-    await topic.sendAll(Array(15).fill({ payload: "x".repeat(60_000) }));
-    await until(() => calls.length > 0);
-  }
-  const healthy = createBatchedTopic();
-  await healthy.topic.send("unaffected");
-  await healthy.drained();
-  expect(waiting.map(({ calls }) => calls.length)).toEqual(Array(groupCount).fill(1));
-  isLimited = false;
-  for (const { group, drained, deadPayloads } of waiting) {
-    await group.retryNow({ id: "0-0-0", deliveries: 1, nextAttemptAt: null });
-    await drained();
-    expect(await deadPayloads()).toEqual([]);
-  }
-});
+it.for([{ failures: 0 }, { failures: 1 }])(
+  "leaves memory for other groups during long waits, and loses no delivery over that: %j",
+  async ({ failures }, { expect }) => {
+    let isLimited = true;
+    function createWaiting() {
+      let callCount = 0;
+      function handleAll() {
+        callCount += 1;
+        if (callCount <= failures) throw new Error("Status 500");
+        return isLimited && limited(240_000);
+      }
+      return createBatchedTopic({ maxDeliveries: 1, handleAll });
+    }
+    // A fetch gets only a share of the free memory, so it takes this many groups to use it up.
+    const groupCount = (3 * ALL_BATCHES_BYTES_MAX) / BATCH_BYTES_MAX;
+    const waiting = Array.from({ length: groupCount }, createWaiting);
+    for (const { topic, calls } of waiting) {
+      await topic.sendAll(Array(15).fill({ payload: "x".repeat(60_000) }));
+      await until(() => calls.length > failures);
+    }
+    const healthy = createBatchedTopic();
+    await healthy.topic.send("unaffected");
+    await healthy.drained();
+    expect(waiting.map(({ calls }) => calls.length)).toEqual(Array(groupCount).fill(failures + 1));
+    isLimited = false;
+    for (const { group, drained, deadPayloads } of waiting) {
+      await group.retryNow({ id: "0-0-0", deliveries: 1, nextAttemptAt: null });
+      await drained();
+      expect(await deadPayloads()).toEqual([]);
+    }
+  },
+);
 
 it("keeps its place in a search while other groups hold most of the memory", async ({
   expect,
@@ -194,7 +271,6 @@ it("keeps its place in a search while other groups hold most of the memory", asy
   onTestFinished(() => {
     for (const id of others) batchMemory.shrink(id, 0);
   });
-  expect(batchMemory.isScarce).toBe(true);
   const { topic, group, calls, stats, deadPayloads } = createBatchedTopic({
     maxDeliveries: 1,
     handleAll(messages) {

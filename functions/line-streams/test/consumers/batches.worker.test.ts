@@ -10,7 +10,7 @@ import {
   RetryAfterError,
 } from "../../consumers/index.ts";
 import type { Delivery } from "../../poll.ts";
-import { createBatchedTopic, limitSubrequests, numbered } from "./batch-fixture.ts";
+import { createBatchedTopic, limitSubrequests, numbered, skipWaits } from "./batch-fixture.ts";
 import { collectLog, gate, redis, until } from "./fixture.ts";
 
 const HOUR_MS = 3_600_000;
@@ -297,6 +297,7 @@ describe("a bad message", () => {
   ] as const)(
     "that causes %s is the only dead letter, even on a last delivery",
     async ([, error], { expect }) => {
+      skipWaits();
       const { topic, drained, deadPayloads } = createBatchedTopic({
         maxDeliveries: 1,
         handleAll: (messages) => has(messages, 7) && Promise.reject(error),

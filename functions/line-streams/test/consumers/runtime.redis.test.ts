@@ -43,6 +43,7 @@ const posts: {
 }[] = [];
 /** Recorded by the receivers that are busy or gone. */
 const received: unknown[] = [];
+const rejectedIds: unknown[] = [];
 let goneStatus = 410;
 const server = createServer(async (request, response) => {
   const { url, headers } = request;
@@ -52,8 +53,10 @@ const server = createServer(async (request, response) => {
     return void response.writeHead(status, { "retry-after": "600" }).end();
   }
   if (url === "/hangs") return;
-  if (url === "/rejects")
+  if (url === "/rejects") {
+    rejectedIds.push(headers["webhook-id"]);
     return void response.writeHead(422, { "Kv-Permanent-Failure": "true" }).end();
+  }
   if (url !== "/") {
     const status = [307, 500][posts.push({ url, headers, body: await text(request) }) - 1] ?? 204;
     return void response.writeHead(status, { location: "/elsewhere" }).end();
@@ -270,6 +273,24 @@ describe("a webhook", () => {
     });
     expect((await letterOf("hangs")).lastError).toContain("within 50 ms");
     expect(await read("rejects")).toMatchObject({ retentionMs: 60_000 });
+  });
+
+  it("keeps each message's webhook-id through its redrives", async ({ expect }) => {
+    const fails = (count: number) =>
+      vi.waitUntil(async () => (await groupOf("rejects")).dead === count, PATIENT);
+    for (const payload of [2, 3])
+      await callTopic("ann", "rejects/messages", `{"payload":${payload}}`);
+    await vi.waitUntil(async () => {
+      const { lag, pending } = await groupOf("rejects");
+      return lag + pending === 0;
+    }, PATIENT);
+    const ids = rejectedIds.splice(0).toSorted();
+    expect(new Set(ids).size).toBe(Math.max(2, ids.length));
+    for (const _redrive of [1, 2]) {
+      await callTopic("ann", "rejects/groups/shop/dead-letters/redrive", "{}");
+      await fails(ids.length);
+      expect(rejectedIds.splice(0).toSorted()).toEqual(ids);
+    }
   });
 
   it("gets no message at all until its Retry-After has passed", async ({ expect }) => {
