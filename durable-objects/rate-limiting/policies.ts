@@ -17,6 +17,7 @@ interface StoredPolicy
   extends Pick<PolicyWrite, "definition" | "continuity" | "timeZone" | "definitionRevision"> {
   readonly revision: number;
   readonly since: number;
+  readonly declared?: PolicyRow["declared"];
 }
 
 const POLICIES_ROW = "policies";
@@ -36,13 +37,15 @@ export function putPolicy(context: StepContext, requested: PolicyWrite): ReplyOf
       if (kind === "differs" || definitionRevision === stored.definitionRevision) {
         return { kind, ...toPolicyRow(stored) };
       }
-      policies.set(name, { ...stored, definitionRevision });
+      policies.set(name, { ...stored, definitionRevision, declared: undefined });
       return { kind, ...toPolicyRow(stored), definitionRevision };
     }
     const revision = nextRevision(context);
     const since = stored?.since ?? revision;
     const policy = { revision, since, definition, continuity, timeZone, definitionRevision };
-    policies.set(name, policy);
+    const isOverride = stored && requested.definitionRevision === 0 && definitionRevision > 0;
+    const declared = isOverride ? (stored.declared ?? stored.definition) : undefined;
+    policies.set(name, { ...policy, declared });
     return { kind, ...toPolicyRow(policy) };
   });
 }
@@ -53,7 +56,8 @@ function classifyWrite(stored: StoredPolicy, requested: PolicyWrite) {
   if (hasRevision && revisionsBehind > 0) return "unchanged";
   if (stored.continuity !== requested.continuity) return "differs";
   if (stored.definition === requested.definition) return "unchanged";
-  return hasRevision && revisionsBehind === 0 ? "same_revision" : "changed";
+  if (!hasRevision || revisionsBehind < 0) return "changed";
+  return stored.declared === requested.definition ? "unchanged" : "same_revision";
 }
 
 function nextRevision({ rows }: StepContext): number {
@@ -81,7 +85,7 @@ export function readPolicies(
   return (nameFilter === "" ? policies.entries.map(([name]) => name) : [nameFilter]).flatMap(
     (name) => {
       const stored = policies.get<StoredPolicy>(name);
-      return stored ? [{ name, ...toPolicyRow(stored) }] : [];
+      return stored ? [{ name, ...toPolicyRow(stored), declared: stored.declared ?? "" }] : [];
     },
   );
 }

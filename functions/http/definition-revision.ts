@@ -38,8 +38,12 @@ export const SAME_REVISION: ProblemEntry = {
  * @param resource such as `policy "api"`
  * @param errors the fields of the body that differ
  */
-export function sameRevision(resource: string, errors: readonly FieldError[]): ProblemDetails {
+export function sameRevision(
+  resource: string,
+  { definitionRevision = 1 }: { readonly definitionRevision?: number | undefined },
+  errors: readonly FieldError[],
+): ProblemDetails {
   const fields = errors.map(({ at }) => at.replace("body.", "")).join(", ");
-  const detail = `The ${resource} is stored with the same revision, but differs in ${fields}. Nothing was changed. Raise \`revision\` to replace it.`;
+  const detail = `The ${resource} is stored with revision ${definitionRevision}, but differs in ${fields}. Nothing was changed. To apply these settings, set \`revision: ${definitionRevision + 1}\`.`;
   return { detail, errors };
 }

@@ -23,6 +23,8 @@ export const POLICIES_MAX = 1_000;
 export interface StoredPolicy extends Policy {
   /** The highest revision that a caller has sent with a definition. It does not affect any count. */
   readonly definitionRevision?: number;
+  /** The settings that came with that revision, if an operator has changed them since. Only reads return them. */
+  readonly declared?: Pick<PolicyDefinition, "limit" | "windowMs" | "burst" | "onError">;
 }
 
 export type PutPolicyResult =
@@ -37,7 +39,8 @@ export type PutPolicyResult =
  * Creates or changes a policy. One round trip.
  *
  * @param definitionRevision 1 or higher. If given, only a definition with a lower revision or without one is replaced,
- * and a policy with a higher revision is `unchanged`. If omitted, the stored revision is preserved
+ * and a policy with a higher revision is `unchanged`. If omitted, the stored revision is preserved, and the
+ * definition that came with it is `unchanged` from then on, so that code and operator can disagree
  */
 export async function putPolicy(
   context: LimiterContext,
@@ -145,7 +148,13 @@ async function readStoredPolicies(
 
 function toStoredPolicy(name: string, row: PolicyRow): StoredPolicy {
   const { definitionRevision } = row;
-  return { ...parsePolicy(name, row.text), ...(definitionRevision > 0 && { definitionRevision }) };
+  const policy = {
+    ...parsePolicy(name, row.text),
+    ...(definitionRevision > 0 && { definitionRevision }),
+  };
+  if (!row.declared) return policy;
+  const { limit, windowMs, burst, onError } = parsePolicy(name, `1 ${row.declared}`);
+  return { ...policy, declared: { limit, windowMs, burst, onError } };
 }
 
 /**

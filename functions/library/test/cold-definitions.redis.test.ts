@@ -336,13 +336,12 @@ describe.for([
     expect((await get(name)).data).toMatchObject(settingsOf(10));
   });
 
-  it("leaves an operator's change, with a warning", async ({ expect }) => {
+  it("leaves an operator's change", async ({ expect }) => {
     const kv = cold();
     await use(kv, name, 1);
     await put(name, 5, {});
     passAMinute();
     await use(kv, name, 1);
     expect((await get(name)).data).toMatchObject(settingsOf(5));
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining(name));
   });
 });

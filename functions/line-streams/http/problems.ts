@@ -3,6 +3,7 @@ import {
   GROUPS_MAX,
   type Group,
   type GroupDefinition,
+  type StoredGroup,
 } from "../../../shared/protocols/line-streams/group-config.ts";
 import {
   CONSUMERS_MAX,
@@ -11,8 +12,8 @@ import {
 } from "../../../shared/protocols/line-streams/limits.ts";
 import {
   limitDifferences,
+  type StoredTopic,
   TOPICS_MAX,
-  type Topic,
   type TopicLimits,
 } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";
@@ -201,11 +202,12 @@ export const LARGE_BATCH: ProblemDetails = {
 /** Details of `same_revision` for a group. */
 export function groupRevisionConflict(
   name: GroupName,
-  present: Group,
+  present: StoredGroup,
   requested: GroupDefinition,
 ): ProblemDetails {
   return sameRevision(
     `group "${name.group}" of the topic "${name.topic}"`,
+    present,
     describeDifferences(present, requested),
   );
 }
@@ -213,14 +215,14 @@ export function groupRevisionConflict(
 /** Details of `same_revision` for a topic. */
 export function topicRevisionConflict(
   topic: string,
-  present: Topic,
+  present: StoredTopic,
   requested: TopicLimits,
 ): ProblemDetails {
   const errors = limitDifferences(present, requested).map((field) => ({
     at: `body.${field}`,
     message: `is ${present[field]} on the topic`,
   }));
-  return sameRevision(`topic "${topic}"`, errors);
+  return sameRevision(`topic "${topic}"`, present, errors);
 }
 
 /** Returns an error for each field in which the group differs from the requested definition. */

@@ -1,7 +1,7 @@
 import { SAME_REVISION, sameRevision } from "../../http/definition-revision.ts";
 import { defineProblems, type ProblemDetails } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
-import { POLICIES_MAX } from "../policies.ts";
+import { POLICIES_MAX, type StoredPolicy } from "../policies.ts";
 import { hasBurst, type Policy, type PolicyDefinition, periodOf } from "../policy.ts";
 import { RATE_LIMITED } from "./middleware-response.ts";
 
@@ -61,12 +61,15 @@ export const reject = defineProblems({
 });
 
 /** Builds the details of a `same_revision` problem, which list the changeable fields that differ. */
-export function sameRevisionDetails(policy: Policy, requested: PolicyDefinition): ProblemDetails {
+export function sameRevisionDetails(
+  policy: StoredPolicy,
+  requested: PolicyDefinition,
+): ProblemDetails {
   const errors = (["limit", "windowMs", "burst", "onError"] as const)
     .filter((field) => field !== "burst" || hasBurst(policy.algorithm))
     .filter((field) => policy[field] !== requested[field])
     .map((field) => ({ at: `body.${field}`, message: `is ${policy[field]} in the policy` }));
-  return sameRevision(`policy "${policy.name}"`, errors);
+  return sameRevision(`policy "${policy.name}"`, policy, errors);
 }
 
 /** Lists the fields that cannot be changed, with their values in the stored policy. */

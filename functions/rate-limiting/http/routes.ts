@@ -186,6 +186,10 @@ async function resetReply(call: Call<{ readonly policy: string }>, key: string) 
 function policyReply(policy: StoredPolicy) {
   const { name, algorithm, limit, windowMs, burst, onError, revision, timeZone } = policy;
   const calendar = timeZone === undefined ? {} : { period: periodOf(policy), timeZone };
-  const revisions = { revision, definitionRevision: policy.definitionRevision };
+  const revisions = {
+    revision,
+    definitionRevision: policy.definitionRevision,
+    declared: policy.declared,
+  };
   return { policy: name, algorithm, limit, windowMs, burst, onError, ...calendar, ...revisions };
 }

@@ -139,6 +139,13 @@ export const PolicyReply = z.strictObject({
   ...calendar,
   revision: z.int().min(1).meta({ description: "Increases with each change of the policy" }),
   definitionRevision: DefinitionRevision,
+  declared: z
+    .strictObject({ limit: z.int(), windowMs: WindowMs, burst: Burst, onError: OnError })
+    .optional()
+    .meta({
+      description:
+        "From a GET: the settings that came with `definitionRevision`, if a PUT without `?revision` has changed them since. Sending them again with that revision changes nothing",
+    }),
 });
 
 export const PoliciesReply = z.strictObject({ policies: z.array(PolicyReply) });

@@ -5,7 +5,8 @@
 -- KEYS[2]  policies (hash, no TTL): name to `<revision> <definition>`, then ` <since>`, and for a quota ` <time zone>`
 -- KEYS[3]  revision (string, no TTL): the last revision issued
 -- KEYS[4]  former (string): marks that counters of a deleted policy of this name may exist
--- KEYS[5]  defined (hash, no TTL): name to the caller-chosen revision of the definition.
+-- KEYS[5]  defined (hash, no TTL): name to the caller-chosen revision of the definition. Once a call without a
+--          revision has changed that definition, also `<name> declared` to `<that revision> <that definition>`
 -- ARGV[1]  policy name
 -- ARGV[2]  definition: the policy's algorithm and limits
 -- ARGV[3]  continuity: the part of the definition that an update must not change, see below
@@ -52,7 +53,10 @@ if now > expires_at_ms then
   return { 'expired', now }
 end
 
-local defined_revision = redis.call('HGET', defined_key, name) or '0'
+local declared_field = name .. ' declared'
+local defined = redis.call('HMGET', defined_key, name, declared_field)
+local defined_revision = defined[1] or '0'
+local declared = string.match(defined[2] or '', '^' .. defined_revision .. ' (.*)$')
 
 local function decide()
   local policy = redis.call('HGET', policies_key, name)
@@ -77,12 +81,15 @@ local function decide()
       return 'differs', policy
     end
     if requested_revision > 0 and requested_revision == tonumber(defined_revision) then
-      return 'same_revision', policy
+      return declared == definition and 'unchanged' or 'same_revision', policy
+    end
+    if requested_revision == 0 and defined_revision ~= '0' and not declared then
+      redis.call('HSET', defined_key, declared_field, defined_revision .. ' ' .. old_definition)
     end
   elseif redis.call('HLEN', policies_key) >= policies_max then
     return 'too_many', ''
   elseif defined_revision ~= '0' then -- left behind by a deleted policy
-    redis.call('HDEL', defined_key, name)
+    redis.call('HDEL', defined_key, name, declared_field)
     defined_revision = '0'
   end
   local revision = string.format('%.0f', redis.call('INCR', revision_key))

@@ -5,27 +5,36 @@
 -- KEYS[2]  defined (hash): the revision of each policy's definition, see put-policy.lua
 -- ARGV[1]  name, or '' for all
 --
--- Returns { name, policy, revision of its definition or 0, ... }.
+-- Returns { name, policy, revision of its definition or 0, the definition that was declared with that revision if
+--   it has been changed since or '', ... }.
 -- Retry: safe, read-only.
 
 local policies_key = KEYS[1]
 local defined_key = KEYS[2]
 local name = ARGV[1]
 
+local reply = {}
+local function add(policy_name, policy, revision, declared)
+  local definition = revision and string.match(declared or '', '^' .. revision .. ' (.*)$')
+  for _, value in ipairs({ policy_name, policy, revision or '0', definition or '' }) do
+    reply[#reply + 1] = value
+  end
+end
+
 if name ~= '' then
   local policy = redis.call('HGET', policies_key, name)
-  return policy and { name, policy, redis.call('HGET', defined_key, name) or '0' } or {}
+  if policy then
+    add(name, policy, unpack(redis.call('HMGET', defined_key, name, name .. ' declared')))
+  end
+  return reply
 end
 local policies = redis.call('HGETALL', policies_key)
 local flat = redis.call('HGETALL', defined_key)
 local defined = {}
-local reply = {}
 for i = 1, #flat, 2 do
   defined[flat[i]] = flat[i + 1]
 end
 for i = 1, #policies, 2 do
-  for _, value in ipairs({ policies[i], policies[i + 1], defined[policies[i]] or '0' }) do
-    reply[#reply + 1] = value
-  end
+  add(policies[i], policies[i + 1], defined[policies[i]], defined[policies[i] .. ' declared'])
 end
 return reply

@@ -307,9 +307,12 @@ const STEPS: { readonly [Name in StepName]: StepRunner<Name> } = {
     defineScript(
       readPoliciesSource,
       fromList((reply) =>
-        chunk(reply, 3).map(([name, policy, defined]) => {
-          return { name: text(name), text: text(policy), definitionRevision: integer(defined) };
-        }),
+        chunk(reply, 4).map(([name, policy, defined, declared]) => ({
+          name: text(name),
+          text: text(policy),
+          definitionRevision: integer(defined),
+          declared: text(declared),
+        })),
       ),
     ),
     ({ name }, space) => {

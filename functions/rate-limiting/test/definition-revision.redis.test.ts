@@ -80,8 +80,15 @@ describe("definitions of a policy with revisions", () => {
     await put({ limit: 5 }, 2);
     const policy = { limit: 1, definitionRevision: 2 };
     expect(await put({ limit: 1 })).toMatchObject({ kind: "changed", policy });
-    expect(await put({ limit: 5 }, 2)).toMatchObject({ kind: "same_revision", policy });
-    expect(await put({ limit: 5 }, 3)).toMatchObject({ kind: "changed" });
+    await put({ limit: 3 });
+    await put({ limit: 1 });
+    expect(await put({ limit: 5 }, 2)).toMatchObject({ kind: "unchanged", policy });
+    expect(await put({ limit: 3 }, 2)).toMatchObject({ kind: "same_revision", policy });
+    expect(await read()).toMatchObject({ declared: { limit: 5 } });
+    expect(await listPolicies(fixture.request())).toMatchObject([{ declared: { limit: 5 } }]);
+    expect(await put({ limit: 6 }, 3)).toMatchObject({ kind: "changed" });
+    expect(await put({ limit: 5 }, 3)).toMatchObject({ kind: "same_revision" });
+    expect(await read()).not.toHaveProperty("declared");
   });
 
   itOnBothStores("keep what callers have used", async ({ expect }) => {
@@ -96,6 +103,7 @@ describe("definitions of a policy with revisions", () => {
 
   itOnBothStores("start over after the policy was deleted", async ({ expect }) => {
     await put({}, 5);
+    await put({ limit: 1 });
     await deletePolicy(fixture.request(), "api");
     expect(await direct.exists(fixture.keys.defined)).toBe(0);
     expect(await put({}, 1)).toMatchObject({ kind: "created", policy: { definitionRevision: 1 } });

@@ -282,6 +282,8 @@ export interface PolicyRow {
   readonly text: string;
   /** 0 if the definition has no revision. */
   readonly definitionRevision: number;
+  /** From `readPolicies`: the definition that came with that revision, if a call without one has changed it since. */
+  readonly declared?: string | undefined;
 }
 
 type PolicyPut =

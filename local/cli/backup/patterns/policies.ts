@@ -28,17 +28,24 @@ type Body = Operations["PUT /rate-limiting/policies/{policy}"]["input"]["body"];
 type StoredPolicy = Operations["GET /rate-limiting/policies"]["data"]["policies"][number];
 
 const lineSchema = z.looseObject(
-  { policy: name("policy"), definitionRevision },
+  { policy: name("policy"), definitionRevision, declared: z.looseObject({}).optional() },
   "the line must be a JSON object",
 );
 
 type Policy = z.infer<typeof lineSchema>;
 
 /** Removes the fields that the service computes, which are not allowed in a request. */
-function toDefinition({ revision: _, windowMs, burst, ...rest }: StoredPolicy) {
-  if (rest.algorithm === "quota") return rest;
-  const hasBurst = rest.algorithm === "gcra" || rest.algorithm === "token-bucket";
-  return { ...rest, windowMs, ...(hasBurst ? { burst } : {}) };
+function toDefinition({ revision: _, declared, ...policy }: StoredPolicy) {
+  const hasBurst = policy.algorithm === "gcra" || policy.algorithm === "token-bucket";
+  const toRequest = <Settings extends { windowMs: number; burst: number }>(settings: Settings) => {
+    const { windowMs, burst, ...rest } = settings;
+    return {
+      ...rest,
+      ...(policy.algorithm !== "quota" && { windowMs }),
+      ...(hasBurst && { burst }),
+    };
+  };
+  return { ...toRequest(policy), declared: declared && toRequest(declared) };
 }
 
 /** Returns the reason why the stored policy cannot be updated to match the line, or null if it can. */
@@ -89,7 +96,7 @@ export function createPoliciesAdapter(
     },
     identifyFully: (line) => [line.policy, serializeSettings(line)],
     async check(line) {
-      const { policy: _, definitionRevision: __, ...body } = line.entry;
+      const { policy: _, definitionRevision: __, declared: ___, ...body } = line.entry;
       await validate(client, line, { operation: "rate-limiting.put-policy", body });
       const stored = isBackup ? null : await loadStored(line.entry);
       const conflict = stored && findConflict(stored, line.entry);
@@ -104,16 +111,18 @@ export function createPoliciesAdapter(
             adapterOptions.onKept?.(1);
             return null;
           }
-          const { policy, definitionRevision: revision, ...definition } = line;
-          return await putDefinition(revision, (query) =>
-            putInSameZone(definition as unknown as Body, { isBackup }, (body) =>
+          const { policy, definitionRevision: revision, declared, ...definition } = line;
+          const put = (settings: object) => (query: { readonly revision?: number }) =>
+            putInSameZone(settings as Body, { isBackup }, (body) =>
               client.request("PUT /rate-limiting/policies/{policy}", {
                 path: { policy },
                 body,
                 query,
               }),
-            ),
-          );
+            );
+          const rejection = await putDefinition(revision, put({ ...definition, ...declared }));
+          // An operator's change is repeated as one, or the app's own definition would conflict with it.
+          return rejection ?? (declared ? await putDefinition(undefined, put(definition)) : null);
         },
       );
       return 0;
