@@ -1,7 +1,8 @@
 /**
  * @module
- * The results of increments and batches. A store saves and returns every result as a `RecordWritten`, whose only free
- * field is `version`. Other releases read that format, so this module packs the details into the field, and unpacks them:
+ * The results of increments and batches. A store saves and returns every result as a `RecordWritten`. An applied batch
+ * has its counters' values in `counters`, unless a release before 0.17.0 saved it. All releases read `version`, so this
+ * module packs the other details into that field, and unpacks them:
  *
  * | Result | `version` |
  * |---|---|
@@ -27,6 +28,9 @@ type Result<Kind> = Extract<RecordWritten, { readonly kind: Kind }>;
 
 export const encodeCounter = (value: number): string => String(value);
 export const decodeCounter = ({ version }: Result<"written">): number => Number(version);
+
+export const encodeCounters = (values: readonly number[]): string => values.join(" ");
+export const decodeCounters = (counters: string): number[] => counters.split(" ").map(Number);
 
 export function encodeIncrementFailure(reason: IncrementFailure): string | null {
   return reason === "not_a_number" ? null : reason;

@@ -5,8 +5,8 @@
  * are the "idempotency records", which a backup includes.
  *
  * The results of a write group are serialized together into the group's log row, because a separate row would cost as
- * much as the write itself. The table `ops` holds the results of groups that have no log row, or whose log rows have
- * been flushed.
+ * much as the write itself. The table `ops` holds the results of groups that have no log row, whose results are too
+ * large for it, or whose log rows have been flushed.
  */
 
 import {
@@ -32,13 +32,19 @@ const ROWS_PER_BATCH = 2;
 const FORGET_STEP_ROWS = { ops: 1_000, batches: 100 * ROWS_PER_BATCH };
 /** Page size for reading. It is small because a row holds many writes, at a few hundred bytes each. */
 const READ_PAGE_SIZE = 10;
-/** Number of writes per row when results are copied out of the log. */
-const COPY_BATCH_SIZE = 500;
+/** The memory that a result takes, apart from its counters. */
+export const OP_BYTES = 320;
+/** A row of `ops` is full at this size. */
+const ROW_BYTES = 500 * OP_BYTES;
+/** Leaves a log row, which can hold 2 MB, the room for its writes. A full group of ordinary results fits. */
+const LOGGED_BYTES_MAX = 64 * OP_BYTES;
 /** No row is retained this long, so a row with a later expiry must be damaged. */
 const RETENTION_MS_MAX = 48 * 60 * 60_000;
-/** The space that an idempotency record takes at most, with both rows and their index. */
-export const RECORD_BYTES = 1_000;
+/** The space that an idempotency record takes at most, with both rows and their index, apart from its counters. */
+const RECORD_BYTES = 1_000;
 export const RECORDS_PER_PAGE = 1_000;
+/** A page ends early once the counters of its records have this size. */
+const PAGE_COUNTER_BYTES = 1_000_000;
 /** The form of a record's ID and fingerprint. */
 export const RECORD_HASH: RegExp = /^[\w-]{1,64}$/;
 /** No request has this fingerprint, so a resend of a write whose record is damaged fails, also after a restore. */
@@ -61,6 +67,13 @@ interface Moment {
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS ops (place INTEGER PRIMARY KEY, until_ms INTEGER NOT NULL, known TEXT NOT NULL);
 `;
+
+export const sizeOfOp = ({ counters = "" }: KnownOp): number => OP_BYTES + counters.length;
+export const sizeOfRecord = ({ counters = "" }: IdempotencyRecord): number =>
+  RECORD_BYTES + ROWS_PER_BATCH * counters.length;
+
+export const fitsInLogRow = (ops: readonly KnownOp[]): boolean =>
+  ops.reduce((bytes, op) => bytes + sizeOfOp(op), 0) <= LOGGED_BYTES_MAX;
 
 /** Serializes the results of writes. Returns an empty string if there are none. */
 export function serializeOps(ops: readonly KnownOp[]): string {
@@ -96,7 +109,7 @@ export class OpRows {
   }
 
   keep(ops: readonly KnownOp[]): void {
-    if (ops.length > 0) this.#insert(ops, latestExpiryMs(ops));
+    for (const { row } of splitIntoRows(ops)) this.#insert(row, latestExpiryMs(row));
   }
 
   /** @param sequence that of the commit, which tells the snapshots that have these writes from those that lack them */
@@ -114,18 +127,27 @@ export class OpRows {
         WHERE rowid > CAST(? AS INTEGER) ORDER BY rowid LIMIT ${pageSize}`,
       after,
     );
-    const expiries = new Map(rows.map(({ name, until_ms }) => [name, until_ms]));
-    const records = [...expiries].flatMap(([id, untilMs]): IdempotencyRecord[] => {
-      const found = this.batches.find(id, nowMs);
-      if (found instanceof Corrupt)
-        return RECORD_HASH.test(id) ? [{ id, ...DAMAGED_RECORD, untilMs }] : [];
-      const [op] = parseOps(found?.text ?? "");
-      if (!op?.version || op.effect === "refused") return [];
-      // A row without a sequence number belongs to a batch, whose version is that number.
-      if ((found?.sequence ?? Number(op.version)) > sequence) return [];
-      return [{ id, fingerprint: op.body, result: op.version, untilMs: op.untilMs }];
-    });
+    const records: IdempotencyRecord[] = [];
+    let counterBytes = 0;
+    for (const row of new Map(rows.map((row) => [row.name, row])).values()) {
+      const record = this.#readRecord(row.name, row.until_ms, { sequence, nowMs });
+      if (record !== null) records.push(record);
+      counterBytes += record?.counters?.length ?? 0;
+      if (counterBytes >= PAGE_COUNTER_BYTES) return { records, sequence, after: row.place };
+    }
     return { records, sequence, after: rows[pageSize - 1]?.place ?? null };
+  }
+
+  #readRecord(id: string, untilMs: number, { sequence, nowMs }: Moment): IdempotencyRecord | null {
+    const found = this.batches.find(id, nowMs);
+    if (found instanceof Corrupt)
+      return RECORD_HASH.test(id) ? { id, ...DAMAGED_RECORD, untilMs } : null;
+    const [op] = parseOps(found?.text ?? "");
+    if (!op?.version || op.effect === "refused") return null;
+    // A row without a sequence number belongs to a batch, whose version is that number.
+    if ((found?.sequence ?? Number(op.version)) > sequence) return null;
+    const { body: fingerprint, version: result, counters } = op;
+    return { id, fingerprint, result, ...(counters && { counters }), untilMs: op.untilMs };
   }
 
   change({ remove, add }: RecordChanges, { sequence, nowMs }: Moment): void {
@@ -133,9 +155,10 @@ export class OpRows {
       const statement = `DELETE FROM batches
         WHERE name = ?1 AND EXISTS (SELECT 1 FROM batches WHERE name = ?1 AND until_ms = ?2)`;
       for (const { id, untilMs } of remove) this.#sql.run(statement, id, untilMs);
-      for (const { id, fingerprint: body, result: version, untilMs } of add) {
+      for (const { id, fingerprint: body, result: version, counters, untilMs } of add) {
         if (untilMs < nowMs || this.batches.find(id, nowMs) !== null) continue;
-        this.keepLasting([{ id, body, nonce: "", untilMs, effect: "updated", version }], sequence);
+        const op: KnownOp = { id, body, nonce: "", untilMs, effect: "updated", version, counters };
+        this.keepLasting([op], sequence);
       }
     });
   }
@@ -153,13 +176,12 @@ export class OpRows {
     // All rows get the same expiry. Otherwise `forget` could empty the table during a pause, and the next row would
     // reuse an older row's number.
     const untilMs = latestExpiryMs(ops);
-    for (let at = 0; at < uncopied.length; at += COPY_BATCH_SIZE) {
-      if (at > 0) await pause();
-      const batch = uncopied.slice(at, at + COPY_BATCH_SIZE);
-      this.#insert(batch, untilMs);
-      if (batch.length < COPY_BATCH_SIZE) break;
+    for (const { row, isFull } of splitIntoRows(uncopied)) {
+      if (row[0] !== uncopied[0]) await pause();
+      this.#insert(row, untilMs);
+      if (!isFull) break;
       const place = this.#lastPlace();
-      for (const op of batch) this.#places.set(op, place);
+      for (const op of row) this.#places.set(op, place);
     }
     return { lastPlace, retainedPlaces };
   }
@@ -249,6 +271,18 @@ export class OpRows {
       WHERE ops.place > CAST(? AS INTEGER) ORDER BY ops.place LIMIT ?`;
     return pagedRows<{ place: string; known: string }>(this.#sql, query, READ_PAGE_SIZE);
   }
+}
+
+function* splitIntoRows(ops: readonly KnownOp[]) {
+  let [row, bytes]: [KnownOp[], number] = [[], 0];
+  for (const op of ops) {
+    row.push(op);
+    bytes += sizeOfOp(op);
+    if (bytes < ROW_BYTES) continue;
+    yield { row, isFull: true };
+    [row, bytes] = [[], 0];
+  }
+  if (row.length > 0) yield { row, isFull: false };
 }
 
 function latestExpiryMs(ops: readonly KnownOp[]): number {

@@ -28,7 +28,8 @@ export function extendLogRow(
   nowMs: number,
 ): ExtendedRow | null {
   const lastSequence = entries.at(-1)?.sequence;
-  let sizeBytes = sizeOfLogRow(tail) + ops.length * RESULT_BYTES;
+  let sizeBytes = sizeOfLogRow(tail);
+  for (const { counters = "" } of ops) sizeBytes += RESULT_BYTES + 2 * counters.length;
   for (const { key, content } of entries) {
     sizeBytes +=
       2 * key.length + (content === null ? 0 : content.type.length + content.value.length);

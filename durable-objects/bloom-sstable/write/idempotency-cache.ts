@@ -17,15 +17,15 @@ import {
   sinceExpiryMs,
 } from "../../../shared/protocols/records/write-conditions.ts";
 import type { Op, Retention } from "../../../shared/protocols/records/write-types.ts";
+import { OP_BYTES, sizeOfOp } from "../rows/idempotency-rows.ts";
 import type { MemoryAccount, MemoryHolder } from "./isolate-memory.ts";
 
-/** The store rejects new writes while the cache holds this many results. */
+/** The store rejects new writes while the cache holds this many results, or fewer large ones of the same total size. */
 export const OPS_MAX = 60_000;
 /** Limit on the writes that are retained only for callers' own retries. Beyond it, the oldest are evicted. */
 export const CALLER_OPS_MAX = 20_000;
 /** Loading evicts after this many results, which bounds its memory. */
 const UNSORTED_OPS_MAX = 20_000;
-const OP_BYTES = 320;
 
 /**
  * The nonce of a result that is also an idempotency record. Only the record counts, because a restore may remove it. The
@@ -41,6 +41,7 @@ export class IdempotencyCache implements MemoryHolder {
    */
   readonly #workerOps = new Map<string, KnownOp>();
   readonly #callerOps = new Map<string, KnownOp>();
+  #sizeBytes = 0;
 
   constructor(account: MemoryAccount) {
     this.#account = account;
@@ -48,7 +49,7 @@ export class IdempotencyCache implements MemoryHolder {
   }
 
   isFull(): boolean {
-    return this.#workerOps.size + this.#callerOps.size >= OPS_MAX;
+    return this.#sizeBytes >= OPS_MAX * OP_BYTES;
   }
 
   /** Fills an empty cache from stored groups of results, which may be out of order and contain duplicates. */
@@ -80,7 +81,9 @@ export class IdempotencyCache implements MemoryHolder {
   add(op: KnownOp): void {
     const ops = op.body === "" ? this.#workerOps : this.#callerOps;
     const name = op.effect === "refused" ? rejectionKey(op) : op.id;
-    if (!ops.delete(name)) this.#account.add(OP_BYTES);
+    const replaced = ops.get(name);
+    this.#track(sizeOfOp(op) - (replaced ? sizeOfOp(replaced) : 0));
+    ops.delete(name);
     ops.set(name, op);
   }
 
@@ -99,6 +102,11 @@ export class IdempotencyCache implements MemoryHolder {
     });
   }
 
+  #track(bytes: number): void {
+    this.#sizeBytes += bytes;
+    this.#account.add(bytes);
+  }
+
   #sortAndRelease(nowMs: number): void {
     const sorted = [...this.#callerOps].sort(([, a], [, b]) => a.untilMs - b.untilMs);
     this.#callerOps.clear();
@@ -113,7 +121,7 @@ export class IdempotencyCache implements MemoryHolder {
     for (const [name, op] of ops) {
       if (isEvictable(op)) {
         ops.delete(name);
-        this.#account.add(-OP_BYTES);
+        this.#track(-sizeOfOp(op));
       } else if (!scansAll) break;
     }
   }

@@ -70,6 +70,11 @@ const IdempotencyRecord = RecordId.extend({
     .string()
     .regex(/^[\w.+-]{1,32}$/, "must be the result of a listed record")
     .meta({ description: "The batch's version, or the counter's value" }),
+  counters: z
+    .string()
+    .regex(/^[\de.+ -]{1,26000}$/, "must be the counters of a listed record")
+    .optional()
+    .meta({ description: "The values of the batch's counters, separated by spaces" }),
 });
 
 export const LIST_RECORDS = {

@@ -107,7 +107,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     expect(await board.among([])).toEqual({ entries: [], unknown: [] });
     expect(await topic.sendAll([])).toEqual([]);
     expect(await topic.group("mails").redrive({ ids: [] })).toEqual({ redriven: 0 });
-    expect(await store.batch([])).toEqual({ version: "" });
+    expect(await store.batch([])).toEqual({ version: "", counters: [] });
     expect(await kv.forget([])).toBeUndefined();
     await kv.lock([], (held) => store.set("a", 1, { held }));
     expect(await store.get("a")).toBe(1);

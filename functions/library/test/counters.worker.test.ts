@@ -144,6 +144,46 @@ describe.for(Object.entries(TRANSPORTS))("a counter %s", ([, transport]) => {
     expect(await store.entry(KEY)).toMatchObject({ value: 0, version });
   });
 
+  it("is returned by its batch, with the same value for a replay", async ({ expect }) => {
+    const store = await storeWith(5);
+    const increments = [
+      { key: "sold", by: 0.5 },
+      { key: KEY, by: -5 },
+      { key: "debt", by: -1e-7 },
+    ];
+    const sell = () => store.batch([], { increments, idempotencyKey: "order" });
+    const first = await sell();
+    expect(first.counters).toEqual([0.5, 0, -1e-7]);
+    expect((await store.batch([], { increments })).counters).toEqual([1, -5, -2e-7]);
+    expect(await sell()).toEqual(first);
+    expect((await store.batch([{ delete: { key: KEY } }])).counters).toEqual([]);
+  });
+
+  it("has its first value in a batch whose response was lost", async ({ expect }) => {
+    ignoreStalls();
+    const name = newName();
+    let calls = 0;
+    const lossy = intercepted(async (method, send) => {
+      const reply = await send(method);
+      if (++calls > 1) return reply;
+      await transport().store(name).increment(KEY, { by: 100 });
+      throw new Error("The connection was lost.");
+    });
+    const store = transport(lossy).store(name);
+    expect((await store.batch([], { increments: [{ key: KEY }] })).counters).toEqual([1]);
+    expect(await store.get(KEY)).toBe(101);
+  });
+
+  it("throws only when it is read, if the store has not saved it", async ({ expect }) => {
+    const older = intercepted(async (method, send) => {
+      const { answer } = (await send(method)) as { answer: object };
+      return { kind: "answered", answer: { ...answer, counters: undefined } };
+    });
+    const result = await (await storeWith(1, older)).batch([], { increments: [{ key: KEY }] });
+    expect({ ...result }).toEqual({ version: expect.stringMatching(/^\d+$/) });
+    expect(() => result.counters).toThrow("The batch was applied");
+  });
+
   it("evaluates a corrected batch under the same idempotency key", async ({ expect }) => {
     const store = await storeWith(1);
     const take = (by: number) => METHODS.batch(store, { by, min: 0, idempotencyKey: "order" });

@@ -15,6 +15,7 @@ import { exportFile } from "./export-file.ts";
 import { importFile } from "./import-file.ts";
 import { type PatternAdapter, ServiceFailed } from "./pattern-adapter.ts";
 import { parseRecord } from "./patterns/key-record.ts";
+import { splitBySize } from "./patterns/split-by-size.ts";
 import { hasKeys } from "./patterns/stores.ts";
 import { readLines } from "./read-lines.ts";
 import { hash52 } from "./resume-check.ts";
@@ -22,11 +23,13 @@ import type { TargetClient } from "./target-client.ts";
 
 /** The most that a request takes. */
 const RECORDS_PER_REQUEST = 1_000;
+const REQUEST_SIZE = { bytesMax: 400_000 };
 
 const IdempotencyRecord = z.object({
   id: z.string(),
   fingerprint: z.string(),
   result: z.string(),
+  counters: z.string().optional(),
   untilMs: z.int(),
 });
 type IdempotencyRecord = z.infer<typeof IdempotencyRecord>;
@@ -127,7 +130,9 @@ function createAdapter(
     },
     parse: (json) => IdempotencyRecord.safeParse(json).data ?? "the line is not a valid record",
     async write(lines) {
-      await change(backup, source, { add: lines.map(({ entry }) => entry) });
+      const records = lines.map(({ entry }) => entry);
+      for (const add of splitBySize(records, (record) => toLine(record).length, REQUEST_SIZE))
+        await change(backup, source, { add: [...add] });
       return 0;
     },
   };
@@ -160,8 +165,8 @@ async function removeUndone(
   }
 }
 
-const toLine = ({ id, fingerprint, result, untilMs }: IdempotencyRecord) =>
-  JSON.stringify({ id, fingerprint, result, untilMs });
+const toLine = ({ id, fingerprint, result, counters, untilMs }: IdempotencyRecord) =>
+  JSON.stringify({ id, fingerprint, result, counters, untilMs });
 
 async function* readRecordLines(backup: BackupOptions, source: IndexedFile) {
   if (source.idempotency?.records) yield* readLines(join(backup.file, getRecordsPath(source)));

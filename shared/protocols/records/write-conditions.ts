@@ -65,6 +65,8 @@ export interface KnownOp extends Op {
   readonly effect: Effect;
   /** The record's version after the write, or null if the record did not exist afterwards. */
   readonly version: string | null;
+  /** Only for a store's batch with increments: the new values of its counters. */
+  readonly counters?: string | undefined;
 }
 
 export interface RecordState {
@@ -223,12 +225,13 @@ export function isConditionMet(condition: Precondition, version: string | null):
   }
 }
 
-function replayResult({ body, nonce, effect, version }: KnownOp, op: Op): RecordWritten {
+function replayResult({ body, nonce, effect, version, counters }: KnownOp, op: Op): RecordWritten {
   if (body !== op.body) return { kind: "mismatch" };
   const isReplayed = nonce !== op.nonce;
   if (effect === "refused") return { kind: "refused", version, isReplayed };
   if (version === null) return { kind: "deleted", isReplayed };
-  return { kind: "written", version, isCreated: effect === "created", isReplayed };
+  const isCreated = effect === "created";
+  return { kind: "written", version, isCreated, isReplayed, ...(counters && { counters }) };
 }
 
 const SEPARATOR = ",";
@@ -236,16 +239,16 @@ const SEPARATOR = ",";
 /**
  * Serializes the remembered writes, one after another:
  *
- *     id,body,nonce,untilMs,effect,version;
+ *     id,body,nonce,untilMs,effect,version[,counters];
  *
  * No part contains a comma or a semicolon. `version` is empty when it is null.
  */
 export function opsText(ops: readonly KnownOp[]): string {
   return ops
-    .map(({ id, body, nonce, untilMs, effect, version }) =>
-      [id, body, nonce, untilMs, effect, version ?? ""].join(SEPARATOR),
-    )
-    .map((text) => `${text};`)
+    .map(({ id, body, nonce, untilMs, effect, version, counters }) => {
+      const text = [id, body, nonce, untilMs, effect, version ?? ""].join(SEPARATOR);
+      return counters ? `${text}${SEPARATOR}${counters};` : `${text};`;
+    })
     .join("");
 }
 
@@ -254,7 +257,7 @@ export function parseOps(text: string): readonly KnownOp[] {
     .split(";")
     .slice(0, -1)
     .map((entry) => {
-      const [id = "", body = "", nonce = "", untilMs, effect, version = ""] =
+      const [id = "", body = "", nonce = "", untilMs, effect, version = "", counters] =
         entry.split(SEPARATOR);
       return {
         id,
@@ -263,6 +266,7 @@ export function parseOps(text: string): readonly KnownOp[] {
         untilMs: Number(untilMs),
         effect: effect as Effect,
         version: version === "" ? null : version,
+        ...(counters && { counters }),
       };
     });
 }

@@ -72,6 +72,8 @@ export type RecordWritten =
       readonly version: string;
       readonly isCreated: boolean;
       readonly isReplayed: boolean;
+      /** Only for a store's batch with increments: the new values of its counters. */
+      readonly counters?: string;
     }
   | { readonly kind: "deleted"; readonly isReplayed: boolean }
   /** The condition does not hold. `version` is the record's current version, or null if the record does not exist. */

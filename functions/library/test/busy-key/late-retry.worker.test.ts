@@ -205,5 +205,5 @@ it("a retried batch is applied once, although its first attempt arrives two minu
   await writeWitness();
   const late = await arrive?.();
   expect(await kv.store(store).getMany(["balance", "witness"])).toEqual([30, 2]);
-  expect(await late?.json()).toEqual({ version });
+  expect(await late?.json()).toEqual({ version, counters: [30] });
 });

@@ -109,6 +109,23 @@ const DISASTERS = {
 };
 
 describe.for(Object.entries(DISASTERS))("a store that is %s", ([, { strike, restore }]) => {
+  it("returns the original counters of batches that fill several requests", async () => {
+    const increments = Array.from({ length: 1_000 }, (_, at) => ({ key: `${at}`, by: at / 7e6 }));
+    const sendAll = async ({ db }: Bank) => {
+      const results = [];
+      for (let at = 0; at < 30; at += 1)
+        results.push(await db.batch([], { increments, idempotencyKey: `${at}` }));
+      return results;
+    };
+    const original = openBank();
+    const results = await sendAll(original);
+    expect(results[1]?.counters).toEqual(increments.map(({ by }) => 2 * by));
+    const folder = await backUp(original);
+    const bank = await strike(original);
+    await restore(bank.options(folder));
+    expect(await sendAll(bank)).toEqual(results);
+  });
+
   it.for(SEEDS)("counts each transfer once, with seed %i", async (seed) => {
     const transfers = createTransfers(seed, 36);
     const unsent = [...transfers];
