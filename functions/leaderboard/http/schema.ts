@@ -135,7 +135,7 @@ const ScoreBody = z.strictObject({
     description: "With mode `increment`: the amount to add to the member's score",
   }),
   metadata: Metadata.meta({
-    description: `Any JSON value of at most ${METADATA_BYTES_MAX} bytes, returned with the member in every window. It replaces the stored one unless a better score stands. If omitted, the stored metadata is kept. To change only the metadata, use \`PATCH\` on the member`,
+    description: `Any JSON value of at most ${METADATA_BYTES_MAX} bytes, returned with the member in every window. It replaces the stored one unless \`applied\` is false. If omitted, the stored metadata is kept. To change only the metadata, use \`PATCH\` on the member`,
   }).optional(),
 });
 

@@ -79,18 +79,23 @@ local function decode_submit()
   }
 end
 
--- With 'best', metadata belongs to the best score. A restore only adds metadata that is missing.
-local function should_store_metadata(submit, submission, score)
+local function is_applied(submit, previous, score)
+  return submit.mode ~= 'best' or score ~= previous
+end
+
+-- With 'best', metadata belongs to the run that first reached the best score. A restore only adds metadata that is
+-- missing.
+local function should_store_metadata(submit, submission, previous, score)
   if submission.metadata == '' then
     return false
   elseif submit.mode == 'keep' or submit.mode == 'add' then
     return redis.call('HEXISTS', submit.metadata_key, submission.member) == 0
   end
-  return submit.mode ~= 'best' or submission.score == score
+  return is_applied(submit, previous, score)
 end
 
 local function format_result(submit, previous, score, rank, total)
-  local applied = (submit.mode ~= 'best' or score ~= previous) and 1 or 0
+  local applied = is_applied(submit, previous, score) and 1 or 0
   return string.format('%d %s %.0f %d %d', applied, previous and format_integer(previous) or 'n', score, rank, total)
 end
 
@@ -138,7 +143,7 @@ return all_or_nothing(submit, function()
     apply_moves(submit, places, member, moves)
     total = total + (previous and 0 or 1)
     local score = member.scores[all_time.id]
-    if should_store_metadata(submit, submission, score) then
+    if should_store_metadata(submit, submission, previous, score) then
       metadata[#metadata + 1] = member.name
       metadata[#metadata + 1] = submission.metadata
     end

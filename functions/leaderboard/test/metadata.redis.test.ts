@@ -44,6 +44,17 @@ describe("the metadata of a member", () => {
     }
   });
 
+  it("stays with the first run that reached the best score", async ({ expect }) => {
+    for (const tie of TIES) {
+      const board = await newBoard({ tie, mode: "best", windows: ["daily"] });
+      await submit(board, [["ann", 5]], { metadata: '"first"' });
+      await submit(board, [["ann", 5]], { metadata: '"equal"' });
+      expect(await shown(board), tie).toEqual(['1 ann 5 "first"']);
+      await submit(board, [["ann", 6]], { metadata: '"better"' });
+      expect(await shown(board), tie).toEqual(['1 ann 6 "better"']);
+    }
+  });
+
   it("is rejected for a member without a score, and then nothing is stored", async ({ expect }) => {
     for (const tie of TIES) {
       const board = await newBoard({ tie });

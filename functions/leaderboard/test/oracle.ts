@@ -82,8 +82,7 @@ export function createOracle(definition: BoardDefinition) {
         const score_ = next(old, score);
         if (score_ !== old) ranking(id).set(member, { member, score: score_, changedAt: changes });
       }
-      const isWorse = definition.mode === "best" && previous !== null && isBetter(previous, score);
-      if (!isWorse && text !== null) metadata.set(member, text);
+      if (applied && text !== null) metadata.set(member, text);
       return {
         applied,
         previous,
