@@ -4,12 +4,15 @@
  */
 import { isNonRetryable } from "../../shared/kernel/attempts.ts";
 import { STORE_DOWN, UpstreamError } from "../../shared/kernel/errors.ts";
+import { isStoreRejection } from "../../shared/redis/explain-failure.ts";
 import type { LockNode, Step, StepResult } from "./lock-node.ts";
 
 export interface TooFewNodes {
   readonly kind: "too_few_nodes";
   /** The Redis error code, if the nodes failed with a permanent error that a retry cannot fix. */
   readonly refusal?: string;
+  /** The error code of a node that has responded with an error, such as `READONLY`. It ends nobody's wait. */
+  readonly rejection?: string;
   /** Whether too many nodes are in a known outage. Unlike a refusal, that ends nobody's wait. */
   readonly isDown?: boolean;
 }
@@ -105,7 +108,11 @@ function tooFewNodesResult(nodes: readonly LockNode[], results: Vote["results"])
   );
   const [refusal] = permanentCodes;
   const canRetry = nodes.length - permanentCodes.length >= majoritySize(nodes);
-  return { kind: "too_few_nodes", ...(refusal === undefined || canRetry ? {} : { refusal }) };
+  if (refusal !== undefined && !canRetry) return { kind: "too_few_nodes", refusal };
+  const rejection = errors
+    .filter((error) => error.storeCode !== STORE_DOWN)
+    .find(isStoreRejection)?.storeCode;
+  return { kind: "too_few_nodes", ...(rejection && { rejection }) };
 }
 
 async function tryStep(node: LockNode, step: Step): Promise<StepResult | UpstreamError> {

@@ -101,6 +101,21 @@ describe("too few nodes", () => {
     }
   });
 
+  it("name the error that a node has responded with", async ({ expect }) => {
+    const { call } = serviceOver({
+      acquire: async () => ({ kind: "too_few_nodes", rejection: "READONLY", ...EFFORT }),
+    });
+    const { body } = await call("POST", "/s/locks/a/acquire", {
+      owner: "ann",
+      ttlMs: 1_000,
+      waitMs: 0,
+    });
+    expect(body).toMatchObject({
+      retryable: true,
+      detail: expect.stringContaining("is a replica"),
+    });
+  });
+
   it("count toward the alert as `redis_refused` when the databases' quota is exhausted", async ({
     expect,
   }) => {

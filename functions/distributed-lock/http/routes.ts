@@ -8,6 +8,7 @@ import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { type Outcome, UpstreamError } from "../../../shared/kernel/errors.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
+import { explainFailure } from "../../../shared/redis/explain-failure.ts";
 import { mayHaveDisconnected, surviveDisconnect } from "../../http/client-disconnect.ts";
 import { endpoint } from "../../http/endpoint.ts";
 import { staleFence } from "../../http/problems/common-problems.ts";
@@ -44,13 +45,25 @@ function remainingTimes(held: HeldLease, ttlMs: number, elapsedMs: number) {
   return { expiresInMs, heartbeatMs, holdDeadlineInMs: subtractElapsed(held.holdDeadlineInMs) };
 }
 
-/** Reports that too few nodes responded, and says so if a plan's limit or a known outage is the reason. */
-function rejectShortage({ kind, refusal, isDown }: TooFewNodes, outcome?: Outcome): ErrorReply {
-  const details = STORE_LIMITS.get(refusal ?? null) ?? (isDown ? KNOWN_OUTAGE : {});
-  const reply = reject(kind, { ...details, ...(outcome && { outcome }) });
-  if (refusal === undefined) return reply;
-  const cause = { dependency: "redis", fault: "refused", storeCode: refusal } as const;
-  return new ErrorReply(reply.problem, new UpstreamError({ ...cause, outcome: "unknown" }));
+/** Reports that too few nodes responded, and says so if a plan's limit, a known outage or a node's error is the reason. */
+function rejectShortage(shortage: TooFewNodes, outcome?: Outcome): ErrorReply {
+  const { kind, refusal, rejection, isDown } = shortage;
+  const storeCode = refusal ?? rejection;
+  if (storeCode === undefined)
+    return reject(kind, { ...(isDown && KNOWN_OUTAGE), ...(outcome && { outcome }) });
+  const cause = new UpstreamError({
+    dependency: "redis",
+    fault: "refused",
+    storeCode,
+    outcome: "unknown",
+  });
+  const detail = `A lock needs a majority of its Redis nodes, and a node ${explainFailure(cause)}. A lease that is already held stays valid until it expires.`;
+  const reply = reject(kind, {
+    detail,
+    ...STORE_LIMITS.get(refusal ?? null),
+    ...(outcome && { outcome }),
+  });
+  return refusal === undefined ? reply : new ErrorReply(reply.problem, cause);
 }
 
 /** Calls the space's Durable Object with retries. Use this only for calls that are safe to retry. */

@@ -65,7 +65,7 @@ const optionFields = {
   }),
   holders: z.int().min(1).max(HOLDERS_MAX).optional().meta({
     description:
-      "How many owners may hold the lock at once, this one included. Default: 1. If holders pass different numbers, the lowest applies",
+      "How many owners may hold the lock at once, this one included. Default: 1. If holders pass different numbers, the lowest applies. Above 1, do not send the fence with writes: a store would reject a holder who writes after a later one",
   }),
   requestId: Name.optional().meta({
     description: `Makes the request safe to retry: a retry gets the same lease while it is held, and \`request_finished\` for 5 minutes after that. A request whose wait timed out keeps its place in the queue if it is retried within ${QUEUE_POSITION_TTL_MS / 1_000} s`,

@@ -26,7 +26,8 @@ const APP = `import { Hono } from "hono";
       await scheduler.wait(20);
     }
     await stream.writeSSE({ data: "last" });
-    await patterns(c.env).store("chats").set(c.req.param("id") + turn, "saved", { held });
+    const fenced = c.req.query("options").includes("holders") ? {} : { held };
+    await patterns(c.env).store("chats").set(c.req.param("id") + turn, "saved", fenced);
     chat.events.push(held.signal.aborted ? "saves after " + held.signal.reason.name : "saves");
   });
 

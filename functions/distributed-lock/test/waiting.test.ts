@@ -400,3 +400,18 @@ describe("a restart before the nodes have granted a lock", () => {
       expect(await firstAfterRestart(fixture, earlier)).toBe("newcomer");
     }));
 });
+
+it.for(["READONLY", "MISCONF"])("passes on the nodes' %s to a caller", async (code, { expect }) => {
+  const { world, space, take, granted } = newSpace(memorySql);
+  const rejected = { kind: "too_few_nodes", rejection: code };
+  const scenario = async () => {
+    space.refusal = code;
+    expect(await take("ann")).toMatchObject(rejected);
+    space.refusal = null;
+    await world.sleep(5_000);
+    await granted(take("ann"));
+    space.refusal = code;
+    expect(await take("bob", { lock: "b", waitMs: 2_000 })).toMatchObject(rejected);
+  };
+  await world.run(scenario());
+});

@@ -75,7 +75,7 @@ describe.concurrent("`withLock` in a dedicated Node.js process", () => {
     expect(ended).toEqual({ code: 0, output, errors: "" });
   });
 
-  it("signals the work when the service dies during a heartbeat, and returns its result", async ({
+  it("signals the work when the service dies during a heartbeat, and throws", async ({
     expect,
   }) => {
     const ended = await run(`
@@ -98,8 +98,7 @@ describe.concurrent("`withLock` in a dedicated Node.js process", () => {
       const near = { ...service, url: "http://127.0.0.1:" + proxy.address().port };
       const reason = await withLock(near, optionsOf("ann"), async ({ signal }) => {
         await new Promise((done) => signal.addEventListener("abort", done));
-        return signal.reason.name;
-      });
+      }).catch((error) => error.name);
       say({ reason, beats, timers: timers() });
     `);
     expect(ended).toEqual({

@@ -86,15 +86,14 @@ describe.concurrent("work under a lock", () => {
   it("gets an aborted signal when the lease is lost", async ({ expect }) => {
     const space = newSpace();
     const options = optionsOf("ann", space);
-    const reason = await withLock(service, options, async ({ signal }) => {
+    const running = withLock(service, options, async ({ signal }) => {
       const lost = new Promise((resolve) => signal.addEventListener("abort", resolve));
       const headers = { Authorization: `Bearer ${service.key}` };
       const url = `http://x/distributed-lock/${space}/locks/a`;
       await service.fetch(url, { method: "DELETE", headers });
       await lost;
-      return signal.reason;
     });
-    expect(reason).toBeInstanceOf(LockLost);
+    await expect(running).rejects.toThrow(LockLost);
   });
 
   it("ends at its maxHoldMs despite heartbeats, and is notified before the next owner starts", async ({
@@ -104,7 +103,7 @@ describe.concurrent("work under a lock", () => {
     const notified: unknown[] = [];
     const options = { ...optionsOf("ann", space), maxHoldMs: 1.25 * TTL_MS };
     let next = Promise.resolve();
-    await withLock(service, options, async ({ signal }) => {
+    const running = withLock(service, options, async ({ signal }) => {
       next = withLock(
         service,
         optionsOf("bob", space),
@@ -114,6 +113,7 @@ describe.concurrent("work under a lock", () => {
       notified.push(signal.reason.message);
       await next;
     });
+    await expect(running).rejects.toThrow(LockLost);
     expect(notified).toEqual(["The lock is lost: it was held for maxHoldMs.", "bob begins"]);
   });
 

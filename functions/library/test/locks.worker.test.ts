@@ -72,6 +72,31 @@ describe.for(Object.entries(TRANSPORTS))("`held.lock` %s", ([, transport]) => {
   });
 });
 
+describe.for(Object.entries(TRANSPORTS))("`kv.lock` %s", ([, transport]) => {
+  const kv = transport();
+
+  it("throws if its lease was forced just before the work returned", async ({ expect }) => {
+    const path = { space: newName(), name: "a" };
+    const force = () => kv.request("DELETE /distributed-lock/{space}/locks/{name}", { path });
+    const running = kv.lock(path.name, force, { space: path.space, ttlMs: 300_000 });
+    await expect(running).rejects.toMatchObject({ name: "LockLost" });
+  });
+
+  it("is no fence with several holders, even for one who is alone", async ({ expect }) => {
+    const [key, store] = [newName(), kv.store(newName())];
+    const writes = [
+      (held: HeldLock) => store.increment(key, { held }),
+      (held: HeldLock) => store.batch([], { increments: [{ key, by: 1 }], held }),
+      ...[store, kv.ring, kv.quorum, kv.shards].map(
+        (keys) => (held: HeldLock) => keys.set(key, 1, { held }),
+      ),
+    ];
+    for (const write of writes)
+      await expect(kv.lock<unknown>(key, write, { holders: 3 })).rejects.toThrow("several holders");
+    expect(await store.get(key)).toBeNull();
+  });
+});
+
 describe("LOCK_STORE", () => {
   const noRedis = { UPSTASH_REDIS_REST_URL: "", UPSTASH_REDIS_REST_TOKEN: "" };
 

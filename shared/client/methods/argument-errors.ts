@@ -21,7 +21,7 @@ const HEADER_DETAILS: Readonly<Record<string, string>> = {
   "header.If-Match": "ifVersion must be a version that entry or set returned.",
   "header.If-None-Match": "ifAbsent cannot be combined with ifVersion.",
   "header.Kv-Fence":
-    "held must be the argument that kv.lock passed to your callback, and kv.items does not accept it.",
+    "held must be the argument that kv.lock passed to your callback. Omit it for a lock with several holders, which is no fence, and for kv.items.",
 };
 
 /** Replacements that translate HTTP terms in the service's error details into the methods' terms. */

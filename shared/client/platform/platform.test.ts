@@ -85,11 +85,13 @@ describe("after a sleep", () => {
       };
       const options = { space: "s", name: "n", owner: "ann", ttlMs: 9_000 };
       vi.setTimerTickMode("nextTimerAsync");
-      const reason = await withLock(service, options, async ({ signal }) => {
+      let reason: unknown;
+      const running = withLock(service, options, async ({ signal }) => {
         step(HOUR_MS);
         await new Promise((resolve) => setTimeout(resolve, 3_010));
-        return signal.reason;
+        reason = signal.reason;
       });
+      await expect(running).rejects.toThrow("The lock is lost");
       expect(reason).toMatchObject({ name: "LockLost" });
       expect(warn).not.toHaveBeenCalled();
     },

@@ -2,7 +2,10 @@
 import { BrandedError } from "../../../kernel/isolate-wide.ts";
 import { KvError, type Problem } from "../../problem.ts";
 
-/** The reason of the aborted signal: the lease expired, was force-released, or reached `maxHoldMs`. */
+/**
+ * The lease expired, was force-released, or reached `maxHoldMs` during the work. It is the reason of `held.signal`, and
+ * `lock` throws it instead of returning. What the work has done is not undone.
+ */
 export class LockLost extends BrandedError {
   protected static override readonly brand = "LockLost@1";
   override readonly name = "LockLost";

@@ -69,7 +69,5 @@ export async function releaseLease(
 ): Promise<Problem | undefined> {
   const deadlineMs = Math.max(RESPONSE_TIMEOUT_MS_MIN, leftMs);
   const input = { path, body: { lease } };
-  const { error } = await call({ ...service, deadlineMs }, `POST ${LOCK}/release`, input);
-  // A retry finds the lease gone if the first attempt released it, but its response was lost.
-  return error?.code === "not_held" && error.outcome === "unknown" ? undefined : error;
+  return (await call({ ...service, deadlineMs }, `POST ${LOCK}/release`, input)).error;
 }

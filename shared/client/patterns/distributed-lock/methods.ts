@@ -12,6 +12,9 @@ export interface DistributedLockApi {
    * Waits for a lock, runs `work` while renewing the lease, releases the lock, and returns the result of `work`. A name can be
    * any string. With a list of up to 8 names, it acquires all of them or none. Inside `work`, take further locks with `held.lock`.
    *
+   * If the lease is lost during `work`, `held.signal` is aborted, and `lock` throws `LockLost` instead of returning. If `work`
+   * returns an event stream, the lock is held until that ends: see `holdUntilBodyEnds`.
+   *
    * With an empty list, `work` runs without a lock.
    *
    * An empty name throws `bad_name`. A space allows 100,000 locks held in the last 30 s (`too_many_locks`), and 1,000,000

@@ -36,11 +36,12 @@ interface RelayControllers {
  * Returns a stream with the chunks of `source`, and calls `release` once `source` has ended or failed. If it had to
  * be canceled, `release` follows after a grace period.
  *
+ * @param lost if it is aborted, the returned stream fails instead of ending
  * @param release must not reject
  */
 export function relayBody(
   source: ReadableStream,
-  { abandon, cutOff }: RelayControllers,
+  { abandon, cutOff, lost }: RelayControllers & { readonly lost: AbortSignal },
   release: () => Promise<void>,
 ): { readonly body: ReadableStream; readonly released: Promise<void> } {
   const reader = source.getReader();
@@ -92,6 +93,7 @@ export function relayBody(
       throw error;
     }
     await awaitRelease();
+    lost.throwIfAborted();
     controller.close();
   };
   const cancel = () => giveUp("The response was canceled.");

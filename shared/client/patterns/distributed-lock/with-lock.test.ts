@@ -1,3 +1,5 @@
+import { Hono } from "hono";
+import { streamSSE } from "hono/streaming";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { LockLost, LockRefused } from "./lock-errors.ts";
@@ -33,6 +35,19 @@ function serviceWith(answers: Readonly<Record<string, readonly Answer[]>>) {
 
 const untilAborted = (signal: AbortSignal) =>
   new Promise((resolve) => signal.addEventListener("abort", () => resolve(signal.reason)));
+
+/** Runs work whose lease is lost. Returns what the work returned, and checks that the call has thrown instead. */
+async function losing<Result>(
+  service: LockService,
+  options: typeof OPTIONS,
+  work: (held: HeldLock) => Promise<Result>,
+): Promise<Result> {
+  const results: Result[] = [];
+  const running = withLock(service, options, async (held) => void results.push(await work(held)));
+  await expect(running).rejects.toThrow(LockLost);
+  expect(results).toHaveLength(1);
+  return results[0] as Result;
+}
 
 /** The ways in which `fetch` may fail to respond. */
 const FAILURES: readonly (readonly [name: string, Answer])[] = [
@@ -203,7 +218,7 @@ describe("the last lease before `maxHoldMs`", () => {
         : json({ ...GRANT, expiresInMs, holdDeadlineInMs });
     };
     const service = { ...serviceWith({}).service, fetch };
-    return await withLock(service, { ...OPTIONS, ttlMs: 2_000 }, async ({ signal }) => {
+    return await losing(service, { ...OPTIONS, ttlMs: 2_000 }, async ({ signal }) => {
       await untilAborted(signal);
       return { reason: signal.reason.message, lostAtMs: elapsedMs(), deadlines, timers };
     });
@@ -285,7 +300,7 @@ describe("`held.lock`", () => {
   it("aborts the inner signal when the outer lock is lost", async ({ expect }) => {
     const { service } = serviceWith({ acquire: [short, long], heartbeat });
     const startedMs = Date.now();
-    const reason = await withLock(service, OPTIONS, ({ lock }) =>
+    const reason = await losing(service, OPTIONS, ({ lock }) =>
       lock("pump", ({ signal }) => untilAborted(signal)),
     );
     expect(reason).toBeInstanceOf(LockLost);
@@ -319,7 +334,7 @@ describe("`withLock`", () => {
     it(`aborts the work's signal when \`fetch\` ${name}`, async ({ expect }) => {
       const acquire = [() => json(GRANT)];
       const { service } = serviceWith({ acquire, heartbeat: [fails], release: [fails] });
-      const reason = await withLock(service, OPTIONS, ({ signal }) => untilAborted(signal));
+      const reason = await losing(service, OPTIONS, ({ signal }) => untilAborted(signal));
       expect(reason).toBeInstanceOf(LockLost);
     });
   }
@@ -429,11 +444,34 @@ describe("`withLock`", () => {
           await new Promise((resolve) => setTimeout(resolve, OPTIONS.ttlMs / 2));
           return signal.aborted;
         },
-      );
-      expect(isLost).toBe(heartbeatThread?.() !== true);
+      ).catch((error) => error.name);
+      expect(isLost).toBe(heartbeatThread?.() ? false : "LockLost");
     }
     vi.restoreAllMocks();
   });
+});
+
+describe("a loss that no heartbeat has noticed", () => {
+  const gone = () => json({ code: "not_held", retryable: false, status: 409 }, 409);
+  const late = () => new Promise((resolve) => setTimeout(resolve, 2 * OPTIONS.ttlMs, gone()));
+  const dropped = () => Promise.reject(new TypeError("fetch failed"));
+
+  it.for([
+    ["the lease was forced", 0, [gone], "LockLost"],
+    ["blocking work outlasted it", 200, [gone], "LockLost"],
+    ["blocking work outlasted it, and the service is down", 200, [dropped], "LockLost"],
+    ["another thread renewed it for blocking work", 200, [() => json({})], "done"],
+    ["it expired only during the release", 0, [late], "done"],
+    ["the release was retried", 0, [dropped, gone], "done"],
+    ["the release failed", 0, [dropped], "done"],
+  ] as const)(
+    "is judged by the release if %s",
+    async ([, blockedMs, release, expected], { expect }) => {
+      const { service } = serviceWith({ acquire: [() => json(GRANT)], release });
+      const work = () => vi.setSystemTime(Date.now() + blockedMs) && "done";
+      expect(await withLock(service, OPTIONS, work).catch((error) => error.name)).toBe(expected);
+    },
+  );
 });
 
 describe("`holdUntilBodyEnds`", () => {
@@ -711,10 +749,9 @@ describe("`holdUntilBodyEnds`", () => {
     expect([events.length, log.mock.calls]).toEqual([2, []]);
   });
 
-  it("releases at once if there is no body to wait for, and warns of a bare stream", async ({
+  it("releases at once if there is no body to wait for, and rejects a bare stream", async ({
     expect,
   }) => {
-    const log = spyOnLog("warn");
     const { lock, events } = scene();
     await lock(() => new Response(null, { status: 204 }));
     await lock(() => null);
@@ -722,26 +759,56 @@ describe("`holdUntilBodyEnds`", () => {
     const taken = new Response("read by the work");
     taken.body?.getReader();
     await expect(lock(() => taken)).rejects.toThrow(TypeError);
-    expect([events.length, log.mock.calls]).toEqual([4, []]);
-    await lock(() => new ReadableStream());
-    expect(log.mock.calls).toEqual([
-      [expect.stringContaining("needs the work to return a Response")],
-    ]);
+    await expect(lock(() => new ReadableStream())).rejects.toThrow("must return a Response");
+    expect(events).toHaveLength(5);
   });
 
-  it("is off by default, which leaves the signal alone and warns once of an event stream", async ({
-    expect,
-  }) => {
-    const log = spyOnLog("warn");
+  it("is off for other responses than event streams, or if it is false", async ({ expect }) => {
     const { lock, work, events } = scene();
     const plain = new Response("text");
     expect(await lock(() => plain, {})).toBe(plain);
-    expect(log.mock.calls).toEqual([]);
-    for (const name of ["a", "b"]) await lock(work, { name });
+    await lock(work, { holdUntilBodyEnds: false, signal: new AbortController().signal });
     await sleep(60_000);
-    expect(events).toEqual(Array(3).fill("release at 0"));
-    expect(log.mock.calls).toEqual([
-      [expect.stringMatching(/"a" \(tenant "acme"\) .* holdUntilBodyEnds/)],
-    ]);
+    expect(events).toEqual(Array(2).fill("release at 0"));
   });
+
+  it("is on for an event stream, whose visitor may have left", async ({ expect }) => {
+    const { lock, work, events } = scene();
+    const visitor = new AbortController();
+    await lock(work, { signal: visitor.signal });
+    await sleep(2_000);
+    visitor.abort();
+    await sleep(60_000);
+    expect(events).toEqual(["AbortError at 2", "cancel at 7", "release at 10"]);
+  });
+
+  it("holds a middleware's lock while its route writes events", async ({ expect }) => {
+    const { lock, events } = scene();
+    const app = new Hono()
+      .use(async (c, next) => {
+        c.res = await lock(() => next().then(() => c.res), {});
+      })
+      .get("/", (c) =>
+        streamSSE(c, (stream) => sleep(3_000).then(() => stream.writeSSE({ data: "late" }))),
+      );
+    expect(await (await app.request("/")).text()).toBe("data: late\n\n");
+    expect(events).toEqual(["release at 3"]);
+  });
+
+  it.for(["before", "after"])(
+    "fails if the lease is lost %s the response starts",
+    async (when, { expect }) => {
+      const heartbeat = [() => json({ code: "not_held" }, 409)];
+      const { service } = serviceWith({ acquire: [() => json(GRANT)], heartbeat });
+      const running = withLock(service, OPTIONS, async ({ signal }) => {
+        const lost = untilAborted(signal);
+        if (when === "before") await lost;
+        return new Response(
+          new ReadableStream({ pull: (body) => lost.then(() => body.close()) }),
+          EVENTS,
+        );
+      });
+      await expect(when === "before" ? running : (await running).text()).rejects.toThrow(LockLost);
+    },
+  );
 });
