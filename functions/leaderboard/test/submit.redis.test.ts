@@ -165,7 +165,7 @@ describe("metadata", () => {
     expect(await metadataOf(board)).toBe('{"a":"é"}');
   });
 
-  it("is replaced unless the member already has a better score", async ({ expect }) => {
+  it("is replaced unless the member already has a score that is as good", async ({ expect }) => {
     for (const [order, worse, better] of [
       ["desc", 4, 6],
       ["asc", 6, 4],
@@ -176,8 +176,8 @@ describe("metadata", () => {
       expect(await metadataOf(board)).toBe("1");
       const equal = await submit(board, [["ann", 5]], { metadata: "3" });
       expect(equal).toMatchObject({ results: [{ applied: false, previous: 5, score: 5 }] });
-      expect(await metadataOf(board)).toBe("3");
-      expect(await metadataOf(board, windowed("daily"))).toBe("3");
+      expect(await metadataOf(board)).toBe("1");
+      expect(await metadataOf(board, windowed("daily"))).toBe("1");
       await submit(board, [["ann", better]], { metadata: "4" });
       expect(await metadataOf(board)).toBe("4");
     }
@@ -201,7 +201,7 @@ describe("metadata", () => {
   });
 
   it("is not restored by a late copy of an old submit", async ({ expect }) => {
-    const board = await newBoard({ mode: "best" });
+    const board = await newBoard({ mode: "set" });
     await submit(board, [["ann", 5]], { metadata: '"Speedy"' });
     await submit(board, [["ann", 5]], { metadata: '"Turbo"' });
     await tap.again(1);
