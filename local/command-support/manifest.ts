@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { parseJson } from "../../shared/kernel/json/parse-json.ts";
 
 export interface Manifest {
   readonly version?: string;
@@ -18,12 +19,9 @@ export interface Manifest {
 export function readManifest(folder: string): Manifest | null {
   const path = join(folder, "package.json");
   if (!existsSync(path)) return null;
-  try {
-    return { ...JSON.parse(readFileSync(path, "utf8").trimStart()) };
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new Error(`${path} is not valid JSON. Fix the file, then try again: ${reason}`);
-  }
+  const parsed = parseJson(readFileSync(path, "utf8"));
+  if (parsed.kind === "json") return { ...(parsed.value as Manifest) };
+  throw new Error(`${path} ${parsed.fault}. Fix the file, then try again.`);
 }
 
 export function getDependency(manifest: Manifest | null, name: string): string | undefined {
@@ -32,7 +30,11 @@ export function getDependency(manifest: Manifest | null, name: string): string |
 
 /** The version of a package that is installed in this folder or a parent folder. */
 export function installedVersion(from: string, name: string): string | undefined {
+  return installedManifest(from, name)?.version;
+}
+
+export function installedManifest(from: string, name: string): Manifest | null {
   const folder = join(from, "node_modules", name);
-  if (existsSync(folder)) return readManifest(folder)?.version;
-  return dirname(from) === from ? undefined : installedVersion(dirname(from), name);
+  if (existsSync(folder)) return readManifest(folder);
+  return dirname(from) === from ? null : installedManifest(dirname(from), name);
 }

@@ -17,3 +17,10 @@ describe("a suggested command with a different port", () => {
     expect(typed).toBe("npx edge-kv-patterns start --port 8887");
   });
 });
+
+it("does not repeat the values of Wrangler's --var", ({ expect }) => {
+  const argv = ["--", "--var", "A:hunter2", "B:hunter2", "--var=C:hunter2", "--ip", "::1"];
+  expect(suggestCommand({ usage: "dev", argv }, { port: 1 })).toBe(
+    "dev --port 1 -- --var A:VALUE B:VALUE --var=C:VALUE --ip ::1",
+  );
+});

@@ -29,10 +29,16 @@ export function suggestCommand(
     else if (!argument.includes("=")) index += 1;
   }
   const changed = Object.entries(changes).flatMap(([name, value]) => [`--${name}`, String(value)]);
-  return withArguments(
-    usage,
-    [...unchanged, ...changed, ...argv.slice(end)].map(shellQuote).join(" "),
+  // Wrangler's `--var NAME:VALUE` may hold a secret.
+  const words = [...unchanged, ...changed, ...argv.slice(end)].map((word, at, all) =>
+    all
+      .slice(0, at + 1)
+      .findLast((one) => one.startsWith("-"))
+      ?.match(/^--var(?:=|$)/)
+      ? word.replace(/:.*/s, ":VALUE")
+      : word,
   );
+  return withArguments(usage, words.map(shellQuote).join(" "));
 }
 
 /** Quotes an argument for the shell, if necessary. */

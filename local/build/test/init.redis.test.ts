@@ -249,7 +249,8 @@ describe("llms.txt", () => {
       ...parseAppFiles(await readFile(join(ROOT, "local/build/llms-app.txt"), "utf8"), "llms"),
       "src/own.ts": `export const verifyPassword = async (form: Record<string, unknown>) =>
           form["password"] === "right" && { id: String(form["email"]) };
-        export async function* askModel(_: { signal: AbortSignal }) { yield "Hello"; }`,
+        export async function* askModel(_: { signal: AbortSignal }) { yield "Hello"; }
+        export const entries = (kv: import("edge-kv-patterns").Kv) => Array.fromAsync(kv.store("a").list());`,
     };
     expect(Object.keys(files)).toEqual([
       "wrangler.jsonc",

@@ -8,7 +8,7 @@ import { otherServerPorts, reserveWranglerPorts } from "./app-ports.ts";
 import { readRun } from "./app-run.ts";
 import { variablesFile } from "./app-variables.ts";
 import { outsideOwnerWarnings, usesPackage, workerStores } from "./app-workers.ts";
-import { servedSecretsWarning } from "./vite.ts";
+import { findServedSecrets } from "./vite.ts";
 
 const [SITE, JOBS] = ["site/wrangler.toml", "jobs/wrangler.toml"] as const;
 const DATA = ".edge-kv-patterns";
@@ -60,7 +60,7 @@ describe("-c beside a command", () => {
       "site/vite.config.js": PLUGIN,
       "jobs/package.json": devScript("vite"),
     });
-    expect(run(TURBO).workers.map((one) => servedSecretsWarning(one, DATA))).toEqual([
+    expect(run(TURBO).workers.map((one) => findServedSecrets(one, DATA)?.fix)).toEqual([
       expect.stringContaining("site:"),
       expect.stringContaining("jobs:"),
     ]);

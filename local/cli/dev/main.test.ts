@@ -1,5 +1,5 @@
 /** @module Runs `dev` around a small server, which takes the place of a task runner. */
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -72,4 +72,15 @@ console.log(require("fs").readFileSync("site/.dev.vars", "utf8"));`,
   expect(output).toMatch(/UPSTASH_REDIS_REST_URL=.*127\.0\.0\.1/);
   expect(output).toContain("exported: http://127.0.0.1");
   expect(output).toMatch(/overrides UPSTASH_REDIS_REST_URL from jobs.*into jobs\/\.dev\.vars/);
+});
+
+it.for([
+  ["vite --host", "", "server: { fs: { deny: ["],
+  ["node --version", 'assets.directory = "."', ".assetsignore:\n.edge-kv-patterns\n.dev.vars"],
+] as const)("writes no secrets that %s would serve with %j", ([command, config, fix]) => {
+  const { dir } = projectFolder({ "wrangler.toml": config });
+  const args = [join(import.meta.dirname, "main.ts"), "--", ...command.split(" ")];
+  const { status, stderr } = spawnSync(process.execPath, args, { cwd: dir, encoding: "utf8" });
+  expect({ status, stderr }).toEqual({ status: 1, stderr: expect.stringContaining(fix) });
+  expect(existsSync(join(dir, ".edge-kv-patterns/secrets.json"))).toBe(false);
 });

@@ -4,7 +4,7 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import { getDependency } from "../../command-support/manifest.ts";
 import { asList, asText, parseConfig, valueAt } from "../project/config-file.ts";
 import { CONFIG_REDIRECT, isNodeDevServer } from "../project/framework.ts";
-import { type Invocation, viteConfig } from "../project/invocation.ts";
+import { findViteConfig, type Invocation, viteConfig } from "../project/invocation.ts";
 import { packageDir } from "../project/locate.ts";
 import type { Project } from "../project/project.ts";
 import { getOption } from "../project/shell-commands.ts";
@@ -29,11 +29,27 @@ const DENIED_BY_DEFAULT = [
   "**/.git/**",
 ];
 
-/** Returns a warning if the command runs a Vite dev server that may serve the local secrets, or else null. */
-export function servedSecretsWarning(invocation: Invocation, dataDir: string): string | null {
-  const { project, host, args } = invocation;
+/** The options with which other machines reach a server. Vite rejects a tunnel's host name unless it is allowed. */
+const EXPOSING_OPTION = /^(?:--(?:host|public|tunnel|allowed-hosts)\b|-h$)/;
+const EXPOSING_SETTING = /\b(?:host|allowedHosts|tunnel)\s*[:,}]/;
+const EXPOSING_VARIABLES = ["__VITE_ADDITIONAL_SERVER_ALLOWED_HOSTS", "NUXT_HOST"];
+
+interface ServedSecrets {
+  readonly problem: string;
+  readonly fix: string;
+  /** The code of the value for `server.fs.deny`. */
+  readonly denyList: string;
+  readonly configPath: string | undefined;
+  /** Whether the server is meant to be reached from other machines. */
+  readonly isExposed: boolean;
+}
+
+/** Returns null unless the command runs a Vite dev server that may serve the local secrets. */
+export function findServedSecrets(invocation: Invocation, dataDir: string): ServedSecrets | null {
+  const { project, host, args, env } = invocation;
   const root = viteRoot(project);
-  const config = viteConfig(root, getOption(args, "--config", "-c"));
+  const configName = getOption(args, "--config", "-c");
+  const config = viteConfig(root, configName);
   const hasPlugin = host === "vite" || (host === "cf" && config !== "");
   const isVite = hasPlugin || (isNodeDevServer(invocation) && !args.includes("next"));
   // SvelteKit serves only its source folders.
@@ -45,15 +61,26 @@ export function servedSecretsWarning(invocation: Invocation, dataDir: string): s
     `**/${basename(dataDir)}/**`,
     ...(hasPlugin ? [] : [".dev.vars*", "**/.wrangler/**"]),
   ];
-  const denied = /\bdeny:\s*\[[^\]]*/.exec(config)?.[0] ?? "";
-  const served = globs
+  // Without strict mode, Vite ignores the list.
+  const isStrict = !/\bfs:[^}]*\bstrict:\s*false/.test(config);
+  const denied = /\bdeny:\s*\[[^\]]*/.exec(config)?.[0];
+  const served = [...globs, ...(hasPlugin || denied === undefined ? [] : [".env"])]
     .map((glob) => glob.replace(/[*/]/g, ""))
-    .filter((name) => !denied.includes(name));
+    .filter((name) => !(isStrict && denied?.includes(name)));
   if (served.length === 0) return null;
   const list = [...globs, ...(hasPlugin ? [] : DENIED_BY_DEFAULT)].map((glob) => `"${glob}"`);
+  const denyList = `[${list.join(", ")}]`;
   const where = root === process.cwd() ? "" : ` in ${relative(".", root)}`;
-  return `Warning: Vite can serve the local secrets and data in ${served.join(", ")}. Before you use --host or a tunnel, add this to Vite's options${where}:
-  server: { fs: { deny: [${list.join(", ")}] } }`;
+  return {
+    problem: `Vite can serve the local secrets and data in ${served.join(", ")}.`,
+    fix: `Add this to Vite's options${where}:\n  server: { fs: { ${isStrict ? "" : "strict: true, "}deny: ${denyList} } }`,
+    denyList,
+    configPath: findViteConfig(root, configName),
+    isExposed:
+      args.some((word) => EXPOSING_OPTION.test(word)) ||
+      EXPOSING_SETTING.test(config) ||
+      EXPOSING_VARIABLES.some((name) => env[name]),
+  };
 }
 
 /**

@@ -112,7 +112,7 @@ async function checkAndDeploy(): Promise<number> {
   print(findings.filter(({ grade }) => grade === "missing" || grade === "warning"));
   if (isMissing(findings))
     throw new Error(
-      `Not deployed: ${describeProject(project)}. To skip these checks, run npx ${passedOn.join(" ")}`,
+      `Not deployed: ${describeProject(project)}. To skip these checks, run the ${program} command without doctor.`,
     );
   const { status, error } = spawnSync(program, args, { env, stdio: "inherit" });
   if (error !== undefined) throw new Error(`${program} could not be run: ${error.message}`);

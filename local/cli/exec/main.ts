@@ -3,7 +3,7 @@
  * `exec -- npm test`: runs a command against a stack with clean state, and exits with its exit code. stdout belongs to
  * the command.
  */
-import { existsSync } from "node:fs";
+
 import { enableCompileCache } from "node:module";
 import { basename, resolve } from "node:path";
 import { EXIT_USAGE } from "../../command-support/command-error.ts";
@@ -32,6 +32,7 @@ import {
   RUN_STORES_VARIABLE,
   STORE_VARIABLES,
 } from "../project/store-variables.ts";
+import { namesDatabase } from "./names-database.ts";
 import { exitCodeForSignal, runCommand } from "./run-command.ts";
 import { openRunFolder } from "./run-folder.ts";
 import type { Run, RunStack } from "./run-stack.ts";
@@ -110,7 +111,7 @@ async function exec(program: string): Promise<number> {
     const stack = await (options["stores-only"] ? startAppStores(run) : startFullStack(run));
     try {
       stopped.throwIfAborted();
-      if (existsSync(".dev.vars")) log(devVarsNotice());
+      if (namesDatabase(".dev.vars")) log(devVarsNotice());
       // CLOUDFLARE_INCLUDE_PROCESS_ENV makes wrangler and its Vitest plugin pass their environment variables to the
       // Worker.
       const env = {

@@ -80,7 +80,7 @@ export const TSCONFIG: string = json({
     target: "es2024",
     module: "esnext",
     moduleResolution: "bundler",
-    lib: ["es2024"],
+    lib: ["es2024", "esnext.array"],
     types: Object.keys(WORKER_TYPES),
     strict: true,
     skipLibCheck: true,
@@ -119,18 +119,19 @@ const WITHOUT_NAMES = `
 interface NewConfig {
   readonly name: string;
   readonly main: string;
+  readonly date: string;
   readonly objects: readonly string[];
   readonly isFromScratch: boolean;
 }
 
-export function wranglerJsonc({ name, main, objects, isFromScratch }: NewConfig): string {
+export function wranglerJsonc({ name, main, date, objects, isFromScratch }: NewConfig): string {
   const hasHub = objects.includes("MetricsHub");
   const bindings = `"bindings": [${hasHub ? '{ "name": "METRICS_HUB", "class_name": "MetricsHub" }' : ""}]`;
   return `{
   "$schema": "node_modules/wrangler/config-schema.json",
   "name": "${name}",
   "main": "${main}",
-  "compatibility_date": "2026-12-01",
+  "compatibility_date": "${date}",
   // Lets the Worker fetch other Workers in your zone or workers.dev account.
   "compatibility_flags": ["${PUBLIC_FETCH_FLAG}"],${isFromScratch ? WITHOUT_NAMES : ""}
   "vars": {

@@ -1,6 +1,13 @@
 /** @module Plans the edits to an existing configuration, at the top level and in every environment. */
-import { dirname, posix, relative, resolve } from "node:path";
-import { needsRedis, requiredSecrets, storeSelectablePatterns } from "../project/app-needs.ts";
+import { existsSync } from "node:fs";
+import { dirname, join, posix, relative, resolve } from "node:path";
+import { DATA_DIR_NAME } from "../../command-support/install-location.ts";
+import {
+  ALL_CLASSES,
+  needsRedis,
+  requiredSecrets,
+  storeSelectablePatterns,
+} from "../project/app-needs.ts";
 import { cfLines } from "../project/cf-config.ts";
 import {
   CONFIG_CHECKS,
@@ -12,9 +19,11 @@ import {
 import { type ConfigEdit, describeEdit, editConfig, withEdit } from "../project/config-edit.ts";
 import { asText } from "../project/config-file.ts";
 import { OUTPUT_PATH } from "../project/framework.ts";
+import { checkInstance } from "../project/instance-check.ts";
 import {
   environmentNames,
   findCfConfig,
+  hasObject,
   isConfigIgnored,
   type Project,
   SKIPPED_CF_CONFIG,
@@ -22,6 +31,7 @@ import {
   settingPath,
   usesCf,
 } from "../project/project.ts";
+import { checkTakenNames } from "../project/taken-names.ts";
 import { formatSection, type Plan } from "./plan.ts";
 import { PUBLIC_FETCH_FLAG } from "./project-files.ts";
 import { scriptCommands } from "./script-commands.ts";
@@ -82,6 +92,7 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
     const problem = `${worker.entry} is the Worker's entry, and exports its Durable Objects.`;
     applyFix({ isError: true, problem, fix: [{ path: ["main"], value: entry }] });
   }
+  const mayHaveData = hasUsedPackage(project, worker);
   for (const environment of [undefined, ...environmentNames(project)]) {
     const current = () => ({ ...project, config, environment });
     // An environment with an entry of its own is another Worker.
@@ -92,11 +103,15 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
       const fix = [{ path: [...settingPath(current(), "assets"), "binding"], value: "ASSETS" }];
       applyFix({ isError: true, problem, fix });
     }
+    const needs = () =>
+      computeNeeds({ before: { ...project, environment }, project: current() }, worker);
+    const taken = checkTakenNames(current(), needs());
+    if (taken !== null) throw new Error(`${taken.problem} ${taken.fix} Nothing was written.`);
+    const instance = checkInstance(current(), { mayHaveData });
+    const hasRedis = needs().secrets.includes("UPSTASH_REDIS_REST_URL");
+    if (instance !== null && (hasRedis || !mayHaveData)) applyFix(instance);
     for (const check of Object.values(CONFIG_CHECKS)) {
-      const gap = check(
-        current(),
-        computeNeeds({ before: { ...project, environment }, project: current() }, worker),
-      );
+      const gap = check(current(), needs());
       if (gap !== null) applyFix(gap);
     }
   }
@@ -117,6 +132,17 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
       `Optional: to call other Workers in your zone or workers.dev account, add the compatibility flag "${PUBLIC_FETCH_FLAG}".`,
       { isRequired: false },
     );
+}
+
+/** The sources need not show it, because the calls may be in another package of a workspace, or in another Worker. */
+function hasUsedPackage(project: Project, { usage }: WorkerCode): boolean {
+  return (
+    usage.patterns.length > 0 ||
+    usage.needsRedis ||
+    ALL_CLASSES.some((name) => hasObject(project, name)) ||
+    existsSync(join(project.dir, DATA_DIR_NAME)) ||
+    Object.values(project.manifest?.scripts ?? {}).some((one) => one.includes("edge-kv-patterns"))
+  );
 }
 
 function computeNeeds(

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { type ConfigEdit, editConfig } from "./config-edit.ts";
+import { type ConfigEdit, diffLines, editConfig } from "./config-edit.ts";
 
 const VARIABLE = { path: ["vars", "B"], value: "b" };
 const MIGRATION: ConfigEdit = { path: ["migrations"], value: { tag: "v2" }, isItem: true };
@@ -52,3 +52,28 @@ it.for([
 ] as const)("makes no edit that would damage %s", ([path, text], { expect }) => {
   expect(editConfig({ path, text }, [VARIABLE])).toBe(null);
 });
+
+it.for([
+  ["a.toml", '[vars]\nTOKEN = "hunter2"\n', '@@ line 3\n+B = "b"'],
+  [
+    "a.toml",
+    "vars = { TOKEN = 'hunter2', PIN = 1234 } # was hunter1\n",
+    '@@ line 1\n-vars = { TOKEN = …, PIN = … } …\n+vars = { TOKEN = …, PIN = …, B = "b" } …',
+  ],
+  [
+    "a.jsonc",
+    '{ "vars": {\n  "TOKEN": "hun\\"ter2" // was hunter1\n} }',
+    '@@ line 2\n-  "TOKEN": … …\n+  "TOKEN": …, …\n+  "B": "b"',
+  ],
+  [
+    "a.json",
+    '{"vars":{"A":"b"},"id":"hunter2"}',
+    '@@ line 1\n-{"vars":{"A":…},"id":…}\n+{"vars":{"A":…, "B": "b"},"id":…}',
+  ],
+] as const)(
+  "shows none of the user's values in a diff of %s: %j",
+  ([path, text, diff], { expect }) => {
+    const after = editConfig({ path, text }, [VARIABLE]) ?? "";
+    expect(diffLines({ before: text, after }).join("\n")).toBe(diff);
+  },
+);

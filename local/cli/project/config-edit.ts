@@ -4,7 +4,7 @@
  * The edited file is parsed again, and is used only if it has exactly the intended settings.
  */
 import { isDeepStrictEqual } from "node:util";
-import { structuredPatch } from "diff";
+import { diffArrays, structuredPatch } from "diff";
 import { findNodeAtLocation, parseTree } from "jsonc-parser";
 import type { AST } from "toml-eslint-parser";
 import {
@@ -50,11 +50,32 @@ export function matchLineEndings(original: string, edited: string): string {
   return isCrlf ? edited.replace(/(?<!\r)\n/g, "\r\n") : edited;
 }
 
-/** Returns the changed lines, marked with `+` and `-`, with one line of context. */
+/** A string, with the colon that makes it a key, or a comment, or a number that is assigned. */
+const LITERAL = /(["'`])(?:\\.|(?!\1)[^\\])*(?:\1:?|$)|(?:\/[/*]|(?<=\s)#).*|(?<=[:=] ?)\d+/g;
+
+/**
+ * Returns the changed lines, marked with `+` and `-`. The output ends up in logs, and a user's file may hold secrets,
+ * so there is no context, and the values that a changed line keeps are hidden.
+ */
 export function diffLines({ before, after }: Record<"before" | "after", string>): string[] {
-  const lines = (text: string) => `${text.replaceAll("\r\n", "\n").trimEnd()}\n`;
-  const patch = structuredPatch("", "", lines(before), lines(after), "", "", { context: 1 });
-  return patch.hunks.flatMap((hunk) => [`@@ line ${hunk.oldStart}`, ...hunk.lines]);
+  const normal = (text: string) => `${text.replaceAll("\r\n", "\n").trimEnd()}\n`;
+  const patch = structuredPatch("", "", normal(before), normal(after), "", "", { context: 0 });
+  const lines = patch.hunks.flatMap((hunk) => [`@@ line ${hunk.oldStart}`, ...hunk.lines]);
+  const literals = (mark: string) =>
+    lines.filter((line) => line.startsWith(mark)).flatMap((line) => line.match(LITERAL) ?? []);
+  const changes = diffArrays(literals("-"), literals("+")).flatMap(({ value, added, removed }) =>
+    value.map(() => ({ added, removed })),
+  );
+  const pending = {
+    before: changes.filter(({ added }) => !added),
+    after: changes.filter(({ removed }) => !removed),
+  };
+  return lines.map((line) =>
+    line.replace(LITERAL, (literal) => {
+      const change = pending[line.startsWith("-") ? "before" : "after"].shift();
+      return change?.added || change?.removed || /^".*":$/.test(literal) ? literal : "…";
+    }),
+  );
 }
 
 /** Describes an edit in words, for when it cannot be shown as a diff. */

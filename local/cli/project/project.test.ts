@@ -46,6 +46,7 @@ describe.for([
 it.for([
   ["wrangler.toml", "a = 1\nb", /wrangler\.toml is not valid TOML \(line 2/],
   ["wrangler.jsonc", '{\n"a": 1\n"b": 2}', /wrangler\.jsonc is not valid JSON \(line 3/],
+  ["package.json", '{"token": hunter2}', /^(?!.*hunter).*is not valid JSON at line 1/],
   ["package.json", "{,}", /package\.json is not valid JSON/],
 ] as const)("a malformed %s is reported", ([name, text, message], { expect }) => {
   const { dir } = projectFolder({ "wrangler.toml": "", [name]: text });
