@@ -16,9 +16,11 @@ import { render } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { PATTERNS } from "../../shared/patterns.ts";
 import { key, signOut } from "./app/api-key.ts";
-import { currentRoute, linkTo } from "./app/hash-route.ts";
+import { currentRoute, linkTo, requestedTenant } from "./app/hash-route.ts";
 import { Home } from "./app/home.tsx";
+import { watchActivity } from "./app/idle.ts";
 import { PanelPage } from "./app/panel-page.tsx";
+import { PauseNotice } from "./app/pause-notice.tsx";
 import { SignIn } from "./app/sign-in.tsx";
 import { StoreStatusBar } from "./app/store-status-bar.tsx";
 import { throttledClient } from "./demo-runtime/demo-context.ts";
@@ -27,7 +29,23 @@ import { LabReport } from "./stack/lab-report-page.tsx";
 const LAB_REPORT_ROUTE = "lab-report";
 
 function Console() {
+  if (requestedTenant !== null) return <OtherTenant />;
   return key.value === null ? <SignIn /> : <Frame key={key.value} apiKey={key.value} />;
+}
+
+/** A link of the `console` command can name a tenant. This page must not show another tenant's data in its place. */
+function OtherTenant() {
+  return (
+    <main class="sign-in">
+      <h1>edge-kv-patterns</h1>
+      <p class="problem" role="alert">
+        This link names a tenant, but this console shows only the tenant of your API key.
+      </p>
+      <p>To open the tenant {requestedTenant}, run this command and press "Switch tenant":</p>
+      <pre>npx edge-kv-patterns console --target {location.origin}</pre>
+      <a href="/">Open the API key's tenant</a>
+    </main>
+  );
 }
 
 function Frame({ apiKey }: { readonly apiKey: string }) {
@@ -58,6 +76,7 @@ function Frame({ apiKey }: { readonly apiKey: string }) {
           <Home kv={kv} apiKey={apiKey} />
         )}
       </Main>
+      <PauseNotice />
     </>
   );
 }
@@ -92,5 +111,6 @@ addEventListener("pageshow", ({ persisted }) => {
   if (persisted) location.reload();
 });
 
+watchActivity();
 const page = document.querySelector("#page");
 if (page !== null) render(<Console />, page);

@@ -14,9 +14,11 @@ import {
 import { key } from "./app/api-key.ts";
 import { createExactClient } from "./app/exact-client.ts";
 import { FiringAlerts } from "./app/firing-alerts.tsx";
-import { currentRoute, linkTo } from "./app/hash-route.ts";
+import { currentRoute, linkTo, requestedTenant } from "./app/hash-route.ts";
+import { watchActivity } from "./app/idle.ts";
 import { loadData, useModule } from "./app/panels.ts";
-import { requestedTenant, TenantPicker } from "./app/tenant-picker.tsx";
+import { PauseNotice } from "./app/pause-notice.tsx";
+import { TenantPicker } from "./app/tenant-picker.tsx";
 import { Loaded, type LoadResult, pendingLoads, refresh } from "./view/data/data-loader.tsx";
 import { Fold } from "./view/data/layout-parts.tsx";
 import { ViewedTarget } from "./view/data/viewed-target.ts";
@@ -54,6 +56,7 @@ function Viewer({ token }: { readonly token: string }) {
           {(target) => <RequestedTenant token={token} target={target} />}
         </Loaded>
       </main>
+      <PauseNotice />
     </div>
   );
 }
@@ -192,5 +195,6 @@ function Section({ id, kv }: { readonly id: PatternId; readonly kv: Client }) {
 
 const Page = () => <Viewer token={key.value ?? ""} />;
 
+watchActivity();
 const page = document.querySelector("#page");
 if (page !== null) render(<Page />, page);

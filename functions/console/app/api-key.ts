@@ -4,15 +4,18 @@
  * is forgotten when the last tab closes.
  */
 import { effect, signal } from "@preact/signals";
+import { invalidAddress } from "../../../shared/client/client.ts";
 import { createClient } from "../../../shared/client/index.ts";
 
 const STORAGE_KEY = "edge-kv-patterns.key";
 
 /** The API key, or null until the user signs in. */
-export const key = signal(takeKeyFromUrl() ?? sessionStorage.getItem(STORAGE_KEY));
+export const key = signal(sessionStorage.getItem(STORAGE_KEY));
 
 /** Why the last key was rejected. */
 export const signInError = signal<string | null>(null);
+
+signInFromUrl();
 
 effect(() => {
   if (key.value === null) sessionStorage.removeItem(STORAGE_KEY);
@@ -20,9 +23,7 @@ effect(() => {
 });
 
 // Handles a sign-in link that is opened in a tab that already shows the console.
-addEventListener("hashchange", () => {
-  key.value = takeKeyFromUrl() ?? key.value;
-});
+addEventListener("hashchange", signInFromUrl);
 
 /**
  * Shares the key between tabs, because a new tab does not inherit `sessionStorage`. Only pages of this origin receive
@@ -34,7 +35,7 @@ tabs.onmessage = ({ data }: MessageEvent<"ask" | "sign out" | { readonly key: st
   else if (data !== "ask") key.value ??= data.key;
   else if (key.value !== null) tabs.postMessage({ key: key.value });
 };
-if (key.value === null) tabs.postMessage("ask");
+if (key.value === null && signInError.value === null) tabs.postMessage("ask");
 
 /** Signs out in all tabs. Otherwise another tab would sign this one in again. */
 export function signOut(): void {
@@ -70,8 +71,13 @@ export async function isKeyAccepted(candidateKey: string): Promise<boolean> {
  * Reads `#key=…` and removes it from the URL. A fragment never reaches a server, but people copy URLs and browsers
  * store them in the history.
  */
-function takeKeyFromUrl(): string | null {
+function signInFromUrl(): void {
   const candidateKey = new URLSearchParams(location.hash.slice(1)).get("key");
-  if (candidateKey !== null) history.replaceState(null, "", location.pathname + location.search);
-  return candidateKey;
+  if (candidateKey === null) return;
+  history.replaceState(null, "", location.pathname + location.search);
+  const isWellFormed = invalidAddress({ url: location.origin, key: candidateKey }) === null;
+  key.value = isWellFormed ? candidateKey : null;
+  signInError.value = isWellFormed
+    ? null
+    : "The API key in this link is missing or has a stray character. Copy the link again, or enter the key.";
 }

@@ -8,6 +8,9 @@ import { signal } from "@preact/signals";
 /** `#/leaderboard/data/arena` is `["leaderboard", "data", "arena"]`. */
 export const currentRoute = signal(parseRoute());
 
+/** The tenant in the page's address, which may be invalid. Null if there is none. */
+export const requestedTenant = new URLSearchParams(location.search).get("tenant");
+
 addEventListener("hashchange", () => {
   currentRoute.value = parseRoute();
 });

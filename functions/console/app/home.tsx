@@ -7,6 +7,7 @@ import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
 import type { Client } from "../../../shared/client/index.ts";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
+import { rejectedKey } from "../stack/faults.ts";
 import { linkTo } from "./hash-route.ts";
 import { DemoHost } from "./panel-page.tsx";
 import { loadCard, useModule } from "./panels.ts";
@@ -18,10 +19,11 @@ const METRICS_POLL_INTERVAL_MS = 5_000;
 
 export function Home({ kv, apiKey }: { readonly kv: Client; readonly apiKey: string }) {
   const { traffic, refusal: rejection } = useTraffic(kv);
+  const hasTour = LOCAL_STACK && rejectedKey.value !== apiKey;
   return (
     <>
       {/* Local stack only: a deployment has no database that may be killed, and pays for each write. */}
-      {LOCAL_STACK && (
+      {LOCAL_STACK && hasTour && (
         <section class="first-act">
           <h1>Try to lose a write.</h1>
           <p class="lead">
@@ -30,13 +32,9 @@ export function Home({ kv, apiKey }: { readonly kv: Client; readonly apiKey: str
           <DemoHost apiKey={apiKey}>{({ context }) => <OpeningDemo context={context} />}</DemoHost>
         </section>
       )}
-      {LOCAL_STACK ? (
-        <h2 class="title">Ten key-value patterns</h2>
-      ) : (
-        <h1>Ten key-value patterns</h1>
-      )}
+      {hasTour ? <h2 class="title">Ten key-value patterns</h2> : <h1>Ten key-value patterns</h1>}
       <p class="lead">
-        {LOCAL_STACK
+        {hasTour
           ? "The ring above is the first stop on a five-minute tour. You can also open any pattern directly."
           : "Each with its guarantee, traffic and data. Nothing is written until you request it."}
       </p>

@@ -8,10 +8,9 @@
  * 1. A demo starts on load. The main button demonstrates the guarantee, and a sentence explains what is happening to someone who
  *    does not know the pattern.
  * 2. A demo claims only what it has checked in this run (`InvariantCheck`). A claim that does not hold is shown in red.
- * 3. Loops use `context.every`, so that they pause while the page is hidden and end when the panel is closed.
+ * 3. Loops use `context.every`, so that they pause while the page is hidden or idle, and end when the panel is closed.
  * 4. It calls the service only through `context.kv`, uses names that begin with `context.prefix`, and registers their deletion with
- *    `context.addCleanup`. What cannot be deleted is shared by all pages: the lock space `console`, and the store `console-orders`,
- *    whose keys expire after ten minutes.
+ *    `context.addCleanup`. The lock space `console` cannot be deleted, so all pages share it.
  * 5. Code that breaks a store is behind `LOCAL_STACK && …`, which leaves it out of a deployment.
  * 6. A drawing has `role="img"` and an `aria-label`, or is hidden from screen readers. Colors come from `style.css`, and are
  *    never the only cue.
@@ -21,7 +20,7 @@
  * A panel's `test/guarantee.ts` presses the main button in a real browser and waits for the claim. Its `test/data.ts`, if there is
  * one, exercises the data view.
  *
- * A hidden tab sends nothing, except that the two-window lock demo continues for two minutes.
+ * A hidden or idle tab sends nothing (`app/idle.ts`), except that the two-window lock demo continues until it is idle.
  */
 import { useSignal } from "@preact/signals";
 import type { ComponentType } from "preact";

@@ -1,14 +1,15 @@
 /**
  * @module
  * The status bar: which stores are down, and how to repair them. The local stack reads this from its fault endpoint, a
- * deployment from its readiness check.
+ * deployment from its readiness check. So does the local stack for a key that may not inject faults.
  */
 import { computed, type ReadonlySignal, signal, useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import type { AnswerOf } from "../../../shared/client/index.ts";
-import { broken, type Faults, openFaults } from "../stack/faults.ts";
+import { broken, type Faults, openFaults, rejectedKey } from "../stack/faults.ts";
 import { Action } from "../view/action-button.tsx";
 import { checkKey } from "./api-key.ts";
+import { untilInUse } from "./idle.ts";
 
 const FAULT_POLL_INTERVAL_MS = 1_000;
 const READINESS_POLL_INTERVAL_MS = 60_000;
@@ -26,13 +27,18 @@ export function StoreStatusBar({ apiKey }: { readonly apiKey: string }) {
   const isReachable = usePolling(
     faults === null ? READINESS_POLL_INTERVAL_MS : FAULT_POLL_INTERVAL_MS,
     async () => {
-      if (faults !== null) return await faults.refresh();
+      if (LOCAL_STACK && faults !== null) {
+        return await faults.refresh().catch((error: unknown) => {
+          // An endpoint that rejects the key is responding.
+          if (rejectedKey.value !== apiKey) throw error;
+        });
+      }
       // The endpoint responds with 503 when a store is down, but the body still names the store.
       readiness.value = await (await fetch("/health/ready")).json();
     },
   );
   // A stack that was restarted may have another key.
-  useEffect(() => void checkKey(), [apiKey, isReachable]);
+  useEffect(() => void checkKey(), [apiKey, isReachable, faults === null]);
   const unreachableText = LOCAL_STACK
     ? "The stack is not responding. Is npm start still running?"
     : "No response";
@@ -78,20 +84,25 @@ function describeReadinessProblems(): string | null {
   return problems.join(". ") || "The service is not ready";
 }
 
-/** Runs `work` at an interval while the page is visible. Returns false if the latest run failed. */
+/** Runs `work` at an interval while the page is in use. Returns false if the latest run failed. */
 export function usePolling(intervalMs: number, work: () => Promise<unknown>): boolean {
   const isReachable = useSignal(true);
   useEffect(() => {
-    const run = async () => {
-      if (document.hidden) return;
+    let isActive = true;
+    const poll = async () => {
+      await untilInUse();
+      if (!isActive) return;
+      // A request that hangs must not delay the next one.
+      setTimeout(poll, intervalMs);
       isReachable.value = await work().then(
         () => true,
         () => false,
       );
     };
-    void run();
-    const timer = setInterval(run, intervalMs);
-    return () => clearInterval(timer);
+    void poll();
+    return () => {
+      isActive = false;
+    };
   }, [intervalMs]);
   return isReachable.value;
 }

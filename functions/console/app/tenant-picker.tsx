@@ -9,9 +9,6 @@ import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts
 import { Paged } from "../view/data/data-loader.tsx";
 import { currentRoute, linkTo } from "./hash-route.ts";
 
-/** The tenant in the page's address, which may be invalid. Null if there is none. */
-export const requestedTenant = new URLSearchParams(location.search).get("tenant");
-
 export function linkToTenant(tenant: string, route: readonly string[]): string {
   return `/?${new URLSearchParams({ tenant })}${linkTo(...route)}`;
 }

@@ -42,7 +42,7 @@ export function OpeningDemo({ context }: DemoProps) {
       </p>
       <div class="actions">
         {actions}
-        {scenario.act.value !== null && <NextStop after="coordinator-ring" />}
+        <NextStop after="coordinator-ring" />
       </div>
       {timeline}
     </>

@@ -1,6 +1,6 @@
 /**
  * @module
- * A panel's environment: the client, fault injection, and loops that pause while the page is hidden.
+ * A panel's environment: the client, fault injection, and loops that pause while the page is hidden or idle.
  */
 
 import { type ReadonlySignal, signal } from "@preact/signals";
@@ -9,6 +9,7 @@ import type { Client, Route } from "../../../shared/client/index.ts";
 import { newId } from "../../../shared/client/platform/new-id.ts";
 import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import { type AnyCall, createExactClient } from "../app/exact-client.ts";
+import { untilInUse } from "../app/idle.ts";
 import { type Faults, openFaults } from "../stack/faults.ts";
 import { type Deletion, deleteLeftovers, persistDeletions } from "./cleanup.ts";
 import { createRequestLog, type RequestLog } from "./request-log.ts";
@@ -20,14 +21,14 @@ export interface DemoContext {
   readonly kv: Client;
   /** A client that acts like another browser: it neither sends nor stores cookies. */
   readonly withoutCookies: Client;
-  /** Injects faults into the stores of the local stack. Null on a deployment. */
+  /** Injects faults into the stores of the local stack. Null on a deployment, and for a key that may not. */
   readonly faults: Faults | null;
   /** The prefix for all names that this panel stores, so that two tabs do not collide. */
   readonly prefix: string;
   /** Aborted when the panel is closed. */
   readonly signal: AbortSignal;
   /**
-   * Waits for `ms`, and then until the page is visible. Rejects when the panel is closed, which ends the work passed to
+   * Waits for `ms`, and then until the page is in use. Rejects when the panel is closed, which ends the work passed to
    * `run`.
    */
   pause(ms: number): Promise<void>;
@@ -114,19 +115,22 @@ export function openDemo(key: string): DemoHandle {
   const context: DemoContext = {
     kv: { ...client, request },
     withoutCookies: throttledClient(key, closeController.signal, "omit"),
-    faults: LOCAL_STACK ? openFaults(key) : null,
+    get faults() {
+      return LOCAL_STACK ? openFaults(key) : null;
+    },
     prefix,
     trace: new Trace(),
     addCleanup: deletions.add,
     signal: closeController.signal,
     async pause(ms) {
       await sleep(ms);
-      await untilVisible();
+      await untilInUse();
       closeController.signal.throwIfAborted();
     },
     run(work) {
       work().catch((error: unknown) => {
-        if (!closeController.signal.aborted) trouble.value = String(error);
+        if (!closeController.signal.aborted)
+          trouble.value = error instanceof Error ? error.message : String(error);
       });
     },
     every: (pauseMs, round) =>
@@ -149,12 +153,4 @@ export function openDemo(key: string): DemoHandle {
     trackCleanup(deletions.sendAll(client.request as AnyCall));
   };
   return { context, sent, trouble, close };
-}
-
-async function untilVisible(): Promise<void> {
-  while (document.hidden) {
-    await new Promise((resolve) => {
-      document.addEventListener("visibilitychange", resolve, { once: true });
-    });
-  }
 }

@@ -5,6 +5,7 @@
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { key } from "../app/api-key.ts";
 import { withCompactResponses } from "./compact-responses.ts";
+import { filterOperations } from "./filter-operations.ts";
 import { createResponseHistory } from "./response-placeholders.ts";
 
 const STREAM_PREVIEW_MS = 3_000;
@@ -56,7 +57,13 @@ applyColorScheme();
 dark.addEventListener("change", applyColorScheme);
 
 const signIn = document.querySelector<HTMLElement>("#sign-in");
-key.subscribe((currentKey) => signIn?.toggleAttribute("hidden", currentKey !== null));
+let previousKey: string | null = null;
+key.subscribe((currentKey) => {
+  signIn?.toggleAttribute("hidden", currentKey !== null);
+  // Swagger UI keeps the key, and shows it in the curl command of each request that it has sent.
+  if (previousKey !== null && currentKey !== previousKey) location.reload();
+  previousKey = currentKey;
+});
 
 const responses = createResponseHistory();
 const spec = withCompactResponses(await (await fetch("/openapi.json")).json());
@@ -68,7 +75,7 @@ const resolveSubtree = async (document: unknown, path: readonly string[]) => ({
 const page = SwaggerUIBundle({
   dom_id: "#reference",
   spec,
-  plugins: [() => ({ fn: { resolveSubtree } })],
+  plugins: [() => ({ fn: { resolveSubtree, opsFilter: filterOperations } })],
   validatorUrl: null,
   deepLinking: true,
   docExpansion: "none",

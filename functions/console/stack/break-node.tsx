@@ -1,6 +1,8 @@
 /** @module Buttons that break one of several nodes, and repair it. Only on the local stack. */
 import { useSignal } from "@preact/signals";
+import type { DemoContext } from "../demo-runtime/demo-context.ts";
 import { Action } from "../view/action-button.tsx";
+import { emptyNode } from "./empty-node.ts";
 import { type FaultKind, type Faults, isSingleDatabase } from "./faults.ts";
 
 const PAST_TENSE_BY_FAULT = {
@@ -14,6 +16,7 @@ const EXTRA_FAULTS_BY_LABEL = { Freeze: "freeze", "Cut off": "cut off", Empty: "
 type NodeFault = Exclude<FaultKind, "crash">;
 
 export interface BreakNodeProps {
+  readonly context: DemoContext;
   readonly faults: Faults;
   readonly nodes: readonly string[];
   /** The node that the main button breaks, or null if no node is suitable yet. */
@@ -22,28 +25,34 @@ export interface BreakNodeProps {
   readonly main?: { readonly how: NodeFault; readonly label: string };
   /** False hides everything but the main button. */
   readonly hasMore?: boolean;
-  /**
-   * Whether a wiped node is still recovering. Wiping a second node is disabled meanwhile, because data would be lost.
-   */
-  readonly isFilling: boolean;
   /** Called before the fault, to show it in the timeline. */
   readonly onHarm: (node: string, what: string) => void;
 }
 
 export function BreakNode(props: BreakNodeProps) {
-  const { faults, nodes, victim, isFilling, onHarm, hasMore = true } = props;
+  const { context, faults, nodes, victim, onHarm, hasMore = true } = props;
   const { main = { how: "kill", label: `Kill ${victim ?? "a node"}` } } = props;
   const selectedNode = useSignal<string | null>(null);
+  const isRefilling = useSignal(false);
   if (isSingleDatabase.value) {
     return <p>All nodes share one Redis here. To kill one, start without --single-database.</p>;
   }
   const node = selectedNode.value ?? victim ?? nodes[0] ?? "";
   const brokenNode = nodes.find((nodeId) => faults.broken.value?.has(nodeId));
+  const label = isRefilling.value ? "Waiting for all copies …" : main.label;
   const faultButtonProps = (nodeId: string | null, how: NodeFault) => ({
-    disabled: nodeId === null || brokenNode !== undefined || (how === "empty" && isFilling),
-    run() {
-      onHarm(nodeId ?? "", PAST_TENSE_BY_FAULT[how]);
-      return faults.harm(nodeId ?? "", how);
+    disabled: nodeId === null || brokenNode !== undefined || isRefilling.value,
+    async run() {
+      const id = nodeId ?? "";
+      const mark = () => onHarm(id, PAST_TENSE_BY_FAULT[how]);
+      if (how !== "empty") {
+        mark();
+        return await faults.harm(id, how);
+      }
+      isRefilling.value = true;
+      await emptyNode(id, { context, faults, onEmpty: mark }).finally(
+        () => (isRefilling.value = false),
+      );
     },
   });
   const repairButtonProps = (nodeId: string) => ({
@@ -61,7 +70,7 @@ export function BreakNode(props: BreakNodeProps) {
           ? faultButtonProps(victim, main.how)
           : repairButtonProps(brokenNode))}
       >
-        {brokenNode === undefined ? main.label : `Repair ${brokenNode}`}
+        {brokenNode === undefined ? label : `Repair ${brokenNode}`}
       </Action>
       {hasMore && (
         <details class="more">

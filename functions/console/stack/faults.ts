@@ -32,11 +32,14 @@ export interface Faults {
   add(fault: Readonly<Record<string, unknown>> & { readonly target: string }): Promise<void>;
   /** Reloads the state of the stores. */
   refresh(): Promise<void>;
+  /** Reads when each store was last started, by the stack's clock. */
+  readyTimes(): Promise<ReadonlyMap<string, number>>;
 }
 
 interface Process {
   readonly id: string;
   readonly state: string;
+  readonly readyAt: number;
 }
 interface Fault {
   readonly id: string;
@@ -64,14 +67,18 @@ export const isSingleDatabase = signal(false);
 /** False under a bare `wrangler dev`, where the stack runs only the stores. */
 export const canKillWorker = signal(true);
 
+/** An API key that the endpoint has rejected. It accepts only the stack's main key, unlike the service. */
+export const rejectedKey = signal<string | null>(null);
+
 /** The address of the endpoint, if the stack has put it into the page. */
 export function faultsUrl(): string | undefined {
   return document.querySelector<HTMLMetaElement>('meta[name="faults"]')?.content;
 }
 
+/** Returns null if there is no endpoint, or once it has rejected the key. */
 export function openFaults(key: string): Faults | null {
   const url = faultsUrl();
-  if (url === undefined) return null;
+  if (url === undefined || key === rejectedKey.value) return null;
   const call = createCaller(url, key);
 
   const read = async () => {
@@ -113,6 +120,8 @@ export function openFaults(key: string): Faults | null {
   return {
     broken,
     refresh,
+    readyTimes: async () =>
+      new Map((await read()).processes.map(({ id, readyAt }) => [id, readyAt])),
     add: (fault) => sendAndRefresh(["POST", "/faults", fault]),
     repair: async (store) => sendAndRefresh(...(await planRepairs((one) => one === store))),
     repairAll: async () => sendAndRefresh(...(await planRepairs(() => true))),
@@ -139,6 +148,7 @@ function createCaller(url: string, key: string): Call {
       body: body === undefined ? null : JSON.stringify(body),
     });
     const json = await response.json();
+    if (response.status === 401) [rejectedKey.value, broken.value] = [key, null];
     if (!response.ok) throw new Error(json.detail);
     return json;
   };

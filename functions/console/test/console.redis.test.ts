@@ -18,8 +18,6 @@ const HIDDEN_MS = 1_500;
 const HIDE = 'Object.defineProperty(document, "hidden", { value: true, configurable: true })';
 const SHOW =
   'Object.defineProperty(document, "hidden", { value: false }); document.dispatchEvent(new Event("visibilitychange"))';
-const MINUTES_LATER =
-  "{ const now = performance.now.bind(performance); performance.now = () => now() + 180000; }";
 /** The viewport of a browser on a 390 by 844 phone. */
 const PHONE = { width: 390, height: 664 };
 const ROOM_BELOW_MAIN = `(document.querySelector(".tour")?.getBoundingClientRect().top ?? innerHeight)
@@ -86,12 +84,12 @@ describe("the console", { tags: "browser" }, () => {
   });
 
   it("sends nothing while hidden, and stops writing when left unattended", async ({ expect }) => {
-    const page = await open();
+    const page = await (await newProfile()).newPage();
+    await page.clock.install();
+    await page.goto(`${started.stack.url}/#key=${started.stack.key}`);
     await page.getByText(/\d confirmed writes/).waitFor();
-    let [requests, counted] = [0, /./];
-    page.on("request", (request) => {
-      if (counted.test(request.url())) requests += 1;
-    });
+    let requests = 0;
+    page.on("request", () => (requests += 1));
     const inPause = async () => {
       requests = 0;
       await new Promise((resolve) => setTimeout(resolve, HIDDEN_MS));
@@ -103,9 +101,8 @@ describe("the console", { tags: "browser" }, () => {
     await expect.poll(inPause, { timeout: WAIT_MS }).toBe(0);
     await page.evaluate(SHOW);
     await page.waitForRequest(/coordinator-ring/);
-    await page.evaluate(MINUTES_LATER);
-    await page.getByText("The page has stopped writing.").waitFor();
-    counted = /coordinator-ring/;
+    await page.clock.fastForward("03:00");
+    await page.getByText("to save requests").waitFor();
     await expect.poll(inPause, { timeout: WAIT_MS }).toBe(0);
     await Promise.all([page.waitForRequest(/ring\/keys/), page.keyboard.press("Shift")]);
     await page.close();

@@ -2,24 +2,10 @@
 import { describe, expect, it, vi } from "vitest";
 import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
+import { APP, OBJECTS } from "./all-patterns-app.ts";
 import { useAppConsole } from "./app-console.ts";
 import { WAIT_MS } from "./in-browser.ts";
 import { UNFOLD } from "./long-data.ts";
-
-const exportOf = (id: string) => id.replace(/-(.)/, (_, letter: string) => letter.toUpperCase());
-const APP = `
-  import { Hono } from "hono";
-  import { patternsOf } from "../../library/patterns-of.ts";
-  import { monitoring } from "../../monitoring/index.ts";
-  import { tooling } from "../../tooling/index.ts";
-  ${PATTERNS.map(({ id }) => `import { ${exportOf(id)} } from "../../${id}/index.ts";`).join("\n")}
-
-  export * from "../../../durable-objects/index.ts";
-  export default new Hono()
-    .route("/_kv", tooling({ patterns: [${PATTERNS.map(({ id }) => exportOf(id))}] }))
-    .route("/", monitoring())
-    .get("/item", async (c) => c.json(await patternsOf(cacheAside)(c.env).items.get("one")));
-`;
 
 const stores = useTestStores("redis");
 
@@ -27,15 +13,7 @@ describe.for([
   { has: "only Redis", objects: {} },
   {
     has: "only Durable Objects",
-    objects: {
-      SSTABLE_STORE: "SstableStore",
-      LIMIT_COUNTER: "LimitCounter",
-      LOCK_SERVER: "LockServer",
-      STREAM_MONITOR: "StreamMonitor",
-      RING_COORDINATOR: "RingCoordinator",
-      QUORUM_KEEPER: "QuorumKeeper",
-      SHARD_DIRECTORY: "ShardDirectory",
-    },
+    objects: OBJECTS,
   },
 ])("an app with $has", ({ has, objects }) => {
   const { get, open } = useAppConsole({

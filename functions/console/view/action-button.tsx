@@ -2,6 +2,7 @@
 
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
+import { useEffect } from "preact/hooks";
 
 export interface ActionProps {
   readonly children: ComponentChildren;
@@ -9,10 +10,12 @@ export interface ActionProps {
   /** `main` marks the button that a newcomer should press, and `harm` one that breaks or deletes something. */
   readonly kind?: "main" | "harm" | undefined;
   readonly disabled?: boolean | undefined;
+  /** The last error is hidden when this value changes, because its cause may be gone. */
+  readonly clearsOn?: unknown;
 }
 
-export function Action({ children, run, kind, disabled = false }: ActionProps) {
-  const { isBusy, attempt, failure } = useAction();
+export function Action({ children, run, kind, disabled = false, clearsOn }: ActionProps) {
+  const { isBusy, attempt, failure } = useAction(clearsOn);
   return (
     <>
       <button
@@ -38,9 +41,12 @@ interface ActionState {
 }
 
 /** Runs a button's async action, and keeps its error for display. */
-function useAction(): ActionState {
+function useAction(clearsOn: unknown): ActionState {
   const isBusy = useSignal(false);
   const failure = useSignal<string | null>(null);
+  useEffect(() => {
+    failure.value = null;
+  }, [clearsOn]);
   return {
     isBusy: isBusy.value,
     async attempt(work) {

@@ -7,6 +7,7 @@ import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
 import type { DemoProps } from "../app/panels.ts";
 import type { DemoContext } from "../demo-runtime/demo-context.ts";
+import { broken as brokenStores } from "../stack/faults.ts";
 import { Action } from "./action-button.tsx";
 
 export interface Figure {
@@ -102,7 +103,12 @@ export function outageButton(
 
 function renderButton({ label, run, disabled }: Button, kind?: "main") {
   return (
-    <Action kind={kind} disabled={disabled} run={async () => run()}>
+    <Action
+      kind={kind}
+      disabled={disabled}
+      clearsOn={LOCAL_STACK && brokenStores.value?.size}
+      run={async () => run()}
+    >
       {label}
     </Action>
   );

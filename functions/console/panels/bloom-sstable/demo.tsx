@@ -13,7 +13,7 @@ import { filterScene } from "./filter-scene.tsx";
 import { BATCH_SIZE, Orders, type StoreStats } from "./scenario.ts";
 
 export const loadNotice =
-  "It writes 10,000 keys of 1 KB in 100 requests, and reads them back. They expire after ten minutes.";
+  "It writes 10,000 keys of 1 KB to a new store in 100 requests, and reads them back. The store is erased when you leave.";
 
 const TITLE = `Each tick is ${BATCH_SIZE} confirmed orders, a new table, or a compaction`;
 /** The size at which a memtable is flushed to a table. */

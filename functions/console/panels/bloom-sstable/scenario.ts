@@ -14,9 +14,7 @@ export type Lookups = Readonly<
 >;
 
 export const BATCH_SIZE = 100;
-/** All pages share one store. */
-const path = { store: "console-orders" };
-/** The orders expire, because a closing page has no time to delete this many keys. */
+/** The orders also expire, in case the store cannot be erased, which needs the scope `admin`. */
 const ORDER_TTL_MS = 10 * 60_000;
 /** The Worker is killed while the number of acknowledged orders is in this range, so that it dies mid-run. */
 const [KILL_RANGE_START, KILL_RANGE_END] = [2_000, 8_000];
@@ -38,11 +36,14 @@ export class Orders {
   /** The result of `lookUp`, until the orders are rewritten. */
   readonly lookups = signal<Lookups | null>(null);
   readonly #context: DemoContext;
+  readonly #path: { readonly store: string };
   #runs = 0;
   #writtenAtMs = 0;
 
   constructor(context: DemoContext) {
     this.#context = context;
+    this.#path = { store: context.prefix };
+    context.addCleanup("DELETE /bloom-sstable/stores/{store}", { path: this.#path });
     this.write();
     context.every(250, () => this.#pollStats());
   }
@@ -95,10 +96,10 @@ export class Orders {
   }
 
   async #lookUpKeys(keys: readonly string[]): Promise<Lookups["present"]> {
-    const { kv, prefix } = this.#context;
+    const [{ kv }, path] = [this.#context, this.#path];
     const readCounters = async () =>
       (await unwrap(kv.request("GET /bloom-sstable/stores/{store}/stats", { path }))).bloom;
-    const request = { path, body: { keys: keys.map((key) => `${prefix}/${key}`) } };
+    const request = { path, body: { keys } };
     const before = await readCounters();
     const { items } = await unwrap(kv.request("POST /bloom-sstable/stores/{store}/mget", request));
     const found = items.filter(({ status }) => status === 200).length;
@@ -106,12 +107,11 @@ export class Orders {
   }
 
   async #writeBatch(batch: number, run: number): Promise<void> {
-    const { kv, withRetries, prefix, trace } = this.#context;
+    const { kv, withRetries, trace } = this.#context;
     const operations = Array.from({ length: BATCH_SIZE }, (_, index) => {
-      const { key, valueBase64 } = buildOrder(batch * BATCH_SIZE + index, run);
-      return { put: { key: `${prefix}/${key}`, valueBase64, ttlMs: ORDER_TTL_MS } };
+      return { put: { ...buildOrder(batch * BATCH_SIZE + index, run), ttlMs: ORDER_TTL_MS } };
     });
-    const batchRequest = { path, body: { operations }, idempotencyKey: newId() };
+    const batchRequest = { path: this.#path, body: { operations }, idempotencyKey: newId() };
     await unwrap(
       withRetries(() => kv.request("POST /bloom-sstable/stores/{store}/batch", batchRequest)),
     );
@@ -123,11 +123,10 @@ export class Orders {
 
   async #readAll(cursor = ""): Promise<readonly StoredOrder[]> {
     const { kv, withRetries } = this.#context;
-    const query = { prefix: `${this.#context.prefix}/`, limit: 1_000, cursor };
-    const list = () => kv.request("GET /bloom-sstable/stores/{store}/keys", { path, query });
-    const page = await unwrap(withRetries(list));
-    const stored = page.items.map((one) => ({ ...one, key: one.key.slice(query.prefix.length) }));
-    return page.cursor === null ? stored : [...stored, ...(await this.#readAll(page.cursor))];
+    const request = { path: this.#path, query: { limit: 1_000, cursor } };
+    const list = () => kv.request("GET /bloom-sstable/stores/{store}/keys", request);
+    const { items, cursor: next } = await unwrap(withRetries(list));
+    return next === null ? items : [...items, ...(await this.#readAll(next))];
   }
 
   /** Polls the statistics, and records flushes and compactions in the timeline. */
@@ -137,7 +136,7 @@ export class Orders {
     const before = this.stats.value;
     if (!this.isBusy && before?.immutableBytes === 0 && countTables(before) < COMPACTION_TABLES)
       return;
-    const request = { path, deadlineMs: 1_000 };
+    const request = { path: this.#path, deadlineMs: 1_000 };
     const { data } = await kv.request("GET /bloom-sstable/stores/{store}/stats", request);
     if (data === undefined) return;
     this.stats.value = data;

@@ -29,7 +29,7 @@ export function Data({ kv }: DataProps) {
         <Nodes kv={kv} />
       </Fold>
       <Fold title="Elections, failures and operations">
-        <Loaded load={events}>
+        <Loaded load={events} pollDelayMs={() => 5_000}>
           {(rows) => (
             <Table
               title="Events"
@@ -52,7 +52,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
   return (
     <Loaded
       load={() => kv.request("GET /coordinator-ring/ring")}
-      pollDelayMs={({ copying }) => (copying > 0 ? 1_000 : undefined)}
+      pollDelayMs={({ copying }) => (copying > 0 ? 1_000 : 5_000)}
     >
       {({ nodes, partitions, copying, lost }) => (
         <>

@@ -3,6 +3,7 @@
  * The ring's demo: six keys are written continuously while the user kills and wipes the databases that store them.
  */
 import type { ComponentChildren } from "preact";
+import { isIdle } from "../../app/idle.ts";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { BreakNode } from "../../stack/break-node.tsx";
 import { defineDemo, type SceneProps } from "../../view/demo-layout.tsx";
@@ -22,15 +23,16 @@ const EMPTY = { how: "empty", label: "Empty a database" } as const;
 /** Builds the scene. The home page uses it too, with `hasMore` false to hide the additional faults. */
 export function buildScene(
   scenario: RingScenario,
-  { faults, trace }: DemoContext,
+  context: DemoContext,
   hasMore = true,
 ): SceneProps {
+  const { faults, trace } = context;
   const [keys, empty, { checked, lost }] = [
     scenario.keys.value,
     scenario.empty.value,
     scenario.sums.value,
   ];
-  const { nodes = [], copying = 0, lost: lostPartitions = 0 } = scenario.ring.value ?? {};
+  const nodes = scenario.ring.value?.nodes ?? [];
   const ids = nodes.map(({ id }) => id);
   const broken = new Map([...(faults?.broken.value ?? [])].filter(([id]) => ids.includes(id)));
   const waitedMs = Math.max(...keys.map((key) => key.waitedMs));
@@ -39,9 +41,7 @@ export function buildScene(
   const [headline, detail] = describeState(scenario, broken);
   const tone = lost === 0 ? "good" : "bad";
   return {
-    drawing: (
-      <RingDrawing {...{ keys, nodes, broken, empty }} isWriting={!scenario.isResting.value} />
-    ),
+    drawing: <RingDrawing {...{ keys, nodes, broken, empty }} isWriting={!isIdle.value} />,
     description: (
       <>
         <b class="headline">{headline}</b> {detail}
@@ -50,12 +50,12 @@ export function buildScene(
     broken: lost > 0 && `Confirmed writes are missing: ${lost}.`,
     actions: LOCAL_STACK && faults !== null && (
       <BreakNode
+        context={context}
         faults={faults}
         nodes={ids}
         victim={keys.every(({ readFrom }) => readFrom !== null) ? busiest : null}
         main={scenario.act.value?.what === "repaired" || empty !== null ? EMPTY : KILL}
         hasMore={hasMore}
-        isFilling={copying + lostPartitions > 0 || empty !== null}
         onHarm={scenario.harmed}
       />
     ),
@@ -94,9 +94,6 @@ function describeState(
       )}
     </>
   );
-  if (scenario.isResting.value) {
-    return ["The page has stopped writing.", "Tap, move the mouse or press a key to continue."];
-  }
   if (ring !== null && ring.lost > 0) {
     const detail = "Keys that were on both are unavailable until you accept the loss, under Data.";
     return ["Two databases have lost their data.", detail];

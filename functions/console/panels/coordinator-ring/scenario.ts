@@ -6,7 +6,6 @@
 import { computed, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
-import { nowMs } from "../../view/clock.ts";
 import { colourOf } from "../../view/colours.ts";
 
 export type Ring = NonNullable<AnswerOf<"GET /coordinator-ring/ring">["data"]>;
@@ -37,7 +36,6 @@ const KEY_COUNT = 6;
 const WRITE_INTERVAL_MS = 250;
 const WRITES_PER_READ = 4;
 const POLL_INTERVAL_MS = 250;
-const IDLE_AFTER_MS = 120_000;
 /**
  * A short deadline. The page has few request slots, and writes to leaderless keys must not block the poll that finds
  * the new leader.
@@ -57,19 +55,10 @@ export function writeAndReadBack(context: DemoContext) {
     signal<WrittenKey>({ name: index + 1, leader: null, readFrom: null, waitedMs: 0 }),
   );
 
-  // The time of the user's last input. The demo stops writing when the page is left unattended.
-  const lastInputAtMs = signal(performance.now());
-  for (const event of ["pointermove", "click", "keydown"]) {
-    addEventListener(event, () => (lastInputAtMs.value = nowMs.peek()), { signal: context.signal });
-  }
-  const isResting = computed(() => nowMs.value - lastInputAtMs.value > IDLE_AFTER_MS);
-
   context.every(POLL_INTERVAL_MS, async (round) => {
-    if (isResting.peek()) return;
     const { data, error } = await kv.request("GET /coordinator-ring/ring");
     if (error?.code === "missing_scope") throw new Error(error.detail);
-    if (round === 1)
-      for (const key of keys) startIncrementLoop(context, key, { ring, sums, isResting });
+    if (round === 1) for (const key of keys) startIncrementLoop(context, key, { ring, sums });
     if (data === undefined) return;
     ring.value = data;
     const last = empty.value === null ? null : act.value;
@@ -85,20 +74,19 @@ export function writeAndReadBack(context: DemoContext) {
     act.value = { node, what, epoch: ring.value?.epoch ?? 0, atMs: performance.now() };
   };
   const all = computed(() => keys.map(({ value }) => value));
-  return { keys: all, ring, sums, act, empty, isResting, harmed };
+  return { keys: all, ring, sums, act, empty, harmed };
 }
 
 interface SharedSignals {
   readonly ring: ReadonlySignal<Ring | null>;
   readonly sums: Signal<{ readonly checked: number; readonly lost: number }>;
-  readonly isResting: ReadonlySignal<boolean>;
 }
 
 /** Increments one key in a loop. Each write is conditional on the previous version, so it cannot mask a lost write. */
 function startIncrementLoop(
   context: DemoContext,
   key: Signal<WrittenKey>,
-  { ring, sums, isResting }: SharedSignals,
+  { ring, sums }: SharedSignals,
 ): void {
   const { kv, trace } = context;
   const request = {
@@ -137,7 +125,6 @@ function startIncrementLoop(
   };
   context.addCleanup("DELETE /coordinator-ring/keys/{key}", { path: request.path });
   context.every(WRITE_INTERVAL_MS, async (round) => {
-    if (isResting.peek()) return;
     const isDue = (round + key.value.name) % WRITES_PER_READ === 0;
     if (!(await write()) || isDue || key.value.readFrom !== key.value.leader) await readBack();
   });

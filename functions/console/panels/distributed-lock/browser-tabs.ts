@@ -5,6 +5,7 @@
  */
 import { signal } from "@preact/signals";
 import { newId } from "../../../../shared/client/platform/new-id.ts";
+import { isIdle } from "../../app/idle.ts";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { Trace } from "../../demo-runtime/timeline-events.ts";
@@ -13,8 +14,6 @@ import { createLock } from "./locks.ts";
 export const WINDOW_TTL_MS = 3_000;
 /** The timeline's lanes: one for this window, and one for all other windows. */
 export const WINDOW_LANES = ["this one", "another"] as const;
-/** How long a hidden tab keeps running. It cannot pause at once, because only one of two tabs is visible. */
-const HIDDEN_MAX_MS = 120_000;
 /**
  * How long one acquire request waits. It is short, because the local stack leaves a closed window in the queue until
  * its request ends.
@@ -41,7 +40,6 @@ export class Windows {
   /** The last lease of another window. Its expiry is tracked only while this window is waiting. */
   #otherLease = { fence: 0, untilMs: Number.POSITIVE_INFINITY };
   #shouldYield = false;
-  #visibleAtMs = performance.now();
 
   /** @param isShown this window competes only while it returns true */
   constructor(context: DemoContext, isShown: () => boolean) {
@@ -110,8 +108,8 @@ export class Windows {
       while (!closed.aborted) {
         if (isShown()) await round();
         else this.#otherLease.untilMs = Number.POSITIVE_INFINITY;
-        if (!document.hidden) this.#visibleAtMs = performance.now();
-        const keepsRunning = isShown() && performance.now() - this.#visibleAtMs < HIDDEN_MAX_MS;
+        // A hidden tab continues until it is idle, because only one of two tabs is visible.
+        const keepsRunning = isShown() && !isIdle.peek();
         await (keepsRunning ? new Promise((resolve) => setTimeout(resolve, pauseMs)) : pause(250));
       }
     });

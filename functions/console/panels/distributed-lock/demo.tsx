@@ -12,7 +12,7 @@ import { DeadlockDrawing, WindowsDrawing, WorkersDrawing } from "./drawing.tsx";
 import { WORKERS, Workers } from "./scenario.ts";
 
 export const loadNotice =
-  "Four workers take turns with one lock and write one key, about 10 requests a second while it is open.";
+  "Four workers take turns with one lock and write one key, about 10 requests a second while you use the page.";
 
 const TITLE = "Each bar shows when a worker held the lock";
 

@@ -9,7 +9,7 @@ import type { RankedEntry } from "./expected-ranking.ts";
 import { ME, PLAYERS, Players } from "./scenario.ts";
 
 export const loadNotice =
-  "It creates a board with 50 players, and sends about 4 requests a second while it is open.";
+  "It creates a board with 50 players, and sends about 4 requests a second while you use the page.";
 
 export const Demo = defineDemo(
   (context) => new Players(context),

@@ -50,7 +50,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
     <>
       <Loaded
         load={() => kv.request("GET /quorum-consistency/hints")}
-        pollDelayMs={({ nodes }) => (nodes.some(({ pending }) => pending > 0) ? 2_000 : undefined)}
+        pollDelayMs={({ nodes }) => (nodes.some(({ pending }) => pending > 0) ? 2_000 : 10_000)}
       >
         {({ nodes }) => (
           <Table

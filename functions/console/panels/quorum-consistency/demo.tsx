@@ -10,7 +10,7 @@ import { Timeline } from "../../view/timeline.tsx";
 import { KEYS, Quorum } from "./scenario.ts";
 
 export const loadNotice =
-  "It writes and reads four keys, about 30 requests a second while it is open.";
+  "It writes and reads four keys, about 30 requests a second while you use the page.";
 
 const TITLE =
   "Each tick is an acknowledged write. A bar means that the node has the newest value of every key";
@@ -19,7 +19,8 @@ const WRITES_AFTER_FAULT_MIN = 12;
 
 export const Demo = defineDemo(
   (context) => new Quorum(context),
-  (scenario, { faults, trace }) => {
+  (scenario, context) => {
+    const { faults, trace } = context;
     const nodes = scenario.nodes.value;
     const { slowestMs, beforeMs } = scenario.recent.value;
     const before = beforeMs === null ? "" : ` (before: ${Math.round(beforeMs)} ms)`;
@@ -31,10 +32,10 @@ export const Demo = defineDemo(
         scenario.served.broken("A write failed while two nodes were up."),
       actions: LOCAL_STACK && faults !== null && (
         <BreakNode
+          context={context}
           faults={faults}
           nodes={nodes}
           victim={nodes[1] ?? null}
-          isFilling={nodes.some((node) => scenario.isFilling(node))}
           onHarm={(node, what) => {
             trace.mark(`${node} ${what}`, what === "repaired" ? "good" : "bad");
             scenario.resetMeasurement();
@@ -57,12 +58,12 @@ function describeState(scenario: Quorum): string {
   const [node, second] = scenario.nodes.value.filter((one) => scenario.harmOf(one));
   if (second !== undefined)
     return "Two nodes are down. One node is not a majority, so all writes wait.";
-  if (beforeMs === null) {
-    return "Two of three Redis nodes must agree on each write, and none of them leads. Kill one: does anybody have to wait?";
-  }
   if (node !== undefined) {
     const continuesText = `Writes continue: the other two form a majority and record what ${node} misses.`;
     return `**${node} is ${scenario.harmOf(node)}.** ${writes < WRITES_AFTER_FAULT_MIN ? "Do writes continue?" : continuesText}`;
+  }
+  if (beforeMs === null) {
+    return "Two of three Redis nodes must agree on each write, and none of them leads. Kill one: does anybody have to wait?";
   }
   return writes >= WRITES_AFTER_FAULT_MIN &&
     scenario.nodes.value.every((one) => scenario.hasAll(one))

@@ -74,12 +74,12 @@ export class Quorum {
     return current.length === KEYS.length && this.harmOf(node) === undefined;
   }
 
-  isFilling(node: string): boolean {
+  #isFilling(node: string): boolean {
     return this.copies.value.some((copy) => copy.node === node && copy.isFilling);
   }
 
   #hasMajority(): boolean {
-    return this.nodes.value.filter((node) => this.harmOf(node) || this.isFilling(node)).length < 2;
+    return this.nodes.value.filter((node) => this.harmOf(node) || this.#isFilling(node)).length < 2;
   }
 
   #requestFor(key: string) {

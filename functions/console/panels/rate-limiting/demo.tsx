@@ -18,7 +18,7 @@ import {
 import { CUSTOMERS, startLimiterScenario } from "./scenario.ts";
 
 export const loadNotice =
-  "It creates a policy, sends a request every second while it is open, and 200 when you press the button.";
+  "It creates a policy, sends a request every second while you use the page, and 200 when you press the button.";
 
 const TITLE = "Each tick is a request: blue was allowed, orange was rejected";
 

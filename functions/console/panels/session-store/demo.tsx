@@ -11,7 +11,7 @@ import type { Device } from "./device.ts";
 import { Shopper } from "./scenario.ts";
 
 export const loadNotice =
-  "It signs in a demo user on two devices, and sends about 20 requests a second while it is open. It replaces the session cookie that this browser has for this address.";
+  "It signs in a demo user on two devices, and sends about 20 requests a second while you use the page. It replaces the session cookie that this browser has for this address.";
 
 const TITLE = "Each tick is a pen added to the cart. Grey ticks are rejected requests";
 const LANES = ["phone 1", "phone 2", "laptop 1", "laptop 2"];

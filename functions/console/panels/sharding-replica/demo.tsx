@@ -82,7 +82,7 @@ function ShardsDrawing({ shards, carts }: ShardsDrawingProps) {
 }
 
 export const loadNotice =
-  "It writes and reads ten keys, about 25 requests a second while it is open.";
+  "It writes and reads ten keys, about 25 requests a second while you use the page.";
 
 const TITLE = "Each tick is a read of a cart. Pink ones missed the latest change";
 

@@ -7,6 +7,7 @@ import { signal, useSignal } from "@preact/signals";
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useEffect } from "preact/hooks";
 import type { Problem } from "../../../../shared/client/index.ts";
+import { untilInUse } from "../../app/idle.ts";
 import { Action } from "../action-button.tsx";
 
 export interface LoadResult<Data> {
@@ -47,7 +48,7 @@ export function scheduleFollowUps(): void {
 
 export interface LoadedProps<Data> {
   readonly load: () => Promise<LoadResult<Data>>;
-  /** Returns the delay until the next poll, or undefined to stop. Polling pauses while the page is hidden. */
+  /** Returns the delay until the next poll, or undefined to stop. Polling pauses while the page is hidden or idle. */
   readonly pollDelayMs?: (data: Data) => number | undefined;
   /** The data is reloaded when this value changes. Unlike a new `key`, it keeps the old data and the focus meanwhile. */
   readonly reloadsOn?: unknown;
@@ -71,13 +72,17 @@ export function Loaded<Data>({
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isActive = true;
     const read = async () => {
-      const result = timer !== undefined && document.hidden ? lastResult.value : await load();
+      const result = await load();
       if (!isActive) return;
       // After a retryable error, keep showing the last data.
       const { data } = result.error?.retryable ? lastResult.value : result;
       lastResult.value = { data, error: result.error };
       const pauseMs = data === undefined ? undefined : pollDelayMs?.(data);
-      if (pauseMs !== undefined) timer = setTimeout(read, pauseMs);
+      if (pauseMs !== undefined) timer = setTimeout(poll, pauseMs);
+    };
+    const poll = async () => {
+      await untilInUse();
+      if (isActive) await read();
     };
     pendingLoads.value += 1;
     void read().finally(() => {

@@ -63,6 +63,8 @@ export interface ProcessSnapshot {
   /** The pid of the process that does the work: a child of `pid` (workerd), or `pid` itself. */
   readonly workerPid: number;
   readonly restarts: number;
+  /** When the process last became ready, in Unix milliseconds, and 0 before that. */
+  readonly readyAt: number;
 }
 
 export class ManagedProcess {
@@ -75,6 +77,7 @@ export class ManagedProcess {
   #pid = 0;
   #workerPid = 0;
   #startCount = 0;
+  #readyAt = 0;
   #consecutiveCrashes = 0;
   #diedAtMs: number | null = null;
   #ready: Promise<void> = Promise.resolve();
@@ -93,6 +96,7 @@ export class ManagedProcess {
       pid: this.#pid,
       workerPid: this.#workerPid === 0 ? this.#pid : this.#workerPid,
       restarts: Math.max(0, this.#startCount - 1),
+      readyAt: this.#readyAt,
     };
   }
 
@@ -215,6 +219,7 @@ export class ManagedProcess {
 
   #onReady(run: RunningProcess): void {
     this.#state = "up";
+    this.#readyAt = Date.now();
     const isRestart = this.#startCount > 1;
     const afterMs = performance.now() - (this.#diedAtMs ?? run.startedAtMs);
     this.#onEvent(this, { kind: "ready", afterMs, isRestart });
