@@ -37,7 +37,10 @@ interface CurrentLevel extends StoredLevel {
    * `windowMs` when it is stored.
    */
   readonly unit: number;
+  /** `rules.level` is the name to write. */
   readonly rules: LevelRules;
+  /** The part of `level` that is stored under other names. */
+  readonly elsewhere: number;
   readonly nowMs: number;
   /** The time until the level resumes draining. Nonzero only if the clock has stepped back. */
   readonly behindMs: number;
@@ -56,10 +59,10 @@ export function judgeLevels(
 ): ReplyOf<"judgeLevels"> {
   const evaluated = [];
   for (const { cost, ...rules } of checks) {
-    let state = readLevel(context, rules, ends);
+    let state = findLevel(context, rules, ends);
     // Other objects are already charging this check, so it cannot be restarted. Apply the newer rate instead.
     if (state?.wasHeld && state.newer)
-      state = readLevel(context, { ...rules, rate: state.newer }, ends);
+      state = findLevel(context, { ...rules, rate: state.newer }, ends);
     if (state === null) return { kind: "clock", storeNowMs: context.nowMs };
     const waitMs = state.wasHeld ? 0 : computeWaitMs(state, cost, typeof charges === "object");
     evaluated.push({ found: state, cost, waitMs });
@@ -84,18 +87,35 @@ export function settleLevel(
   context: StepContext,
   call: CallOf<"settleLevel">,
 ): ReplyOf<"settleLevel"> {
-  const state = readLevel(context, call, call.ends);
+  const state = findLevel(context, call, call.ends);
   if (state === null) return { kind: "clock", storeNowMs: context.nowMs };
   if (state.newer) return { kind: "stale", newer: [state.newer] };
   return settleOnce(context, call, () => {
     const { limit, burst } = state.rate;
-    const usage = { used: state.level, usedMax: (burst + limit) * state.unit };
+    const { level, elsewhere, unit } = state;
+    const usage = { used: level - elsewhere, usedMax: (burst + limit) * unit - elsewhere };
     const delta = effectiveUnits(call.units * state.unit, usage);
     state.level += delta;
     if (delta !== 0 || state.wasHeld) saveLevel(context, state);
     const { allowed, ...rest } = toResult(state, computeWaitMs(state, 1, false));
     return { units: Math.floor(delta / state.unit + 0.5), facts: { allowed, limit, ...rest } };
   });
+}
+
+/** Reads the level under its name and its aliases, like `find_level`. */
+function findLevel(context: StepContext, rules: LevelRules, ends: number): CurrentLevel | null {
+  const usageOf = (state: CurrentLevel) => state.level + heldUnits(state) * state.unit;
+  let found = readLevel(context, rules, ends);
+  if (found === null) return null;
+  let total = usageOf(found);
+  for (const level of rules.aliases) {
+    const state = readLevel(context, { ...rules, level }, ends);
+    if (state === null) return null;
+    total += usageOf(state);
+    if (state.wasHeld || (usageOf(state) > usageOf(found) && !found.wasHeld)) found = state;
+  }
+  const elsewhere = total - usageOf(found);
+  return { ...found, level: found.level + elsewhere, elsewhere };
 }
 
 /** Returns null if the call's periods do not include the current one. */
@@ -106,9 +126,10 @@ function readLevel(
 ): CurrentLevel | null {
   const { revision, since = 0, limit, windowMs, burst } = rules.rate;
   const stored = rows.ofKey(rules.key).get<StoredLevel>(rules.level);
+  const isInline = rules.aliases.length > 0;
   const belongsToPolicy = ({ rate }: StoredLevel) =>
-    rate.revision >= since &&
-    !rules.others.includes(`${rate.limit} ${rate.windowMs} ${rate.burst}`);
+    rate.revision >= since && !(isInline && rules.periods && rate.windowMs !== windowMs);
+  const acceptsNewer = !isInline || revision === 0;
   const previous = stored && belongsToPolicy(stored) ? stored : undefined;
   const advanced = rules.periods
     ? advanceQuotaLevel(previous, rules.periods, nowMs)
@@ -120,11 +141,12 @@ function readLevel(
     ...advanced,
     unit: rules.periods ? 1 : windowMs,
     rules,
+    elsewhere: 0,
     nowMs,
     rate: { revision, limit, windowMs, burst },
     holds,
     wasHeld: holds.length < activeHolds.length,
-    newer: previous && previous.rate.revision > revision ? previous.rate : null,
+    newer: acceptsNewer && previous && previous.rate.revision > revision ? previous.rate : null,
     isOutdated:
       previous !== undefined &&
       (advanced.isOutdated || previous.rate.limit !== limit || previous.rate.revision < revision),
@@ -215,7 +237,7 @@ function toResult(state: CurrentLevel, retryAfterMs: number) {
 
 function saveLevel({ rows }: StepContext, state: CurrentLevel): void {
   const { at, backMs, rate, holds, rules, leftMs } = state;
-  const level = state.level * (rate.windowMs / state.unit);
+  const level = (state.level - state.elsewhere) * (rate.windowMs / state.unit);
   const marginMs = leftMs === undefined ? 0 : QUOTA_MARGIN_MS + (rules.extraTtlMs ?? 0);
   const ttlMs = Math.max(computeResetMs(state), LEVEL_TTL_MS_MIN) + marginMs;
   rows

@@ -15,9 +15,7 @@
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { TIMEOUT_MAX_MS } from "../../shared/kernel/store-calls/round-trip-time.ts";
 import type { Timeouts } from "../../shared/kernel/store-calls/store-link.ts";
-import { tenantNote } from "../../shared/kernel/tenant-names.ts";
-import { warnOnce } from "../../shared/kernel/warnings.ts";
-import type { Hold, Rate } from "../../shared/protocols/rate-limiting/store-operations.ts";
+import type { Hold } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { isTokenRejected } from "../../shared/redis/classify-error.ts";
 import { warnOfFailure } from "../http/log.ts";
 import { fromStoredTenant } from "../runtime/main-redis.ts";
@@ -276,31 +274,11 @@ async function evaluate(
     timeout,
     charges: hold ?? true,
   });
-  if (reply.wasStale) {
-    for (const [i, { policy }] of checks.entries()) {
-      if (context.space.isInline) warnIfSuperseded(context, policy, reply.rates[i]);
-      else invalidatePolicy(context, policy.name);
-    }
-  }
+  if (reply.wasStale) for (const { policy } of checks) invalidatePolicy(context, policy.name);
   return checks.flatMap(({ policy }, i) => {
     const verdict = reply.verdicts[i];
     return verdict === undefined ? [] : [{ policy: { ...policy, ...reply.rates[i] }, verdict }];
   });
-}
-
-/**
- * Warns if the store applied a newer revision of an inline policy, as happens after a rollback. Unlike a stored policy,
- * it cannot be reloaded.
- */
-function warnIfSuperseded(
-  context: LimiterContext,
-  { name, revision }: Policy,
-  applied: Rate | undefined,
-): void {
-  if (applied === undefined || applied.revision <= revision) return;
-  warnOnce(
-    `rateLimit: the policy "${name}"${tenantNote(tenantOf(context))} has revision ${revision} here, but callers counted by revision ${applied.revision} keep its limit of ${applied.limit}. This is expected during a deployment. After a rollback, deploy the policy with revision ${applied.revision + 1}.`,
-  );
 }
 
 /** The tenant that log lines name. */

@@ -18,6 +18,8 @@ import { type LimitSpace, limitKeys } from "./redis/keys.ts";
 /** The pattern's dependencies for one request. */
 export interface LimiterContext {
   readonly store: LimitStore;
+  /** The URL of the database, if that is not the Worker's own store. */
+  readonly databaseUrl?: string | undefined;
   readonly attempts: Attempts;
   readonly space: LimitSpace;
   /** Returns 128 random bits as base64url. */

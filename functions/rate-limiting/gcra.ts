@@ -8,7 +8,7 @@
  *
  * 1. Checks that are evaluated together are all charged, or none. A check that is rejected consumes nothing.
  * 2. The clock of the caller is never read, so callers whose clocks differ share one limit.
- * 3. A level records the newest policy that has evaluated it. A call with an older policy evaluates nothing and gets
+ * 3. A level records the newest policy that has evaluated it. A call with an older stored policy evaluates nothing and gets
  *    the newer one back. Usage carries over when a policy changes. During a change, no interval admits more than the
  *    larger burst plus what the faster rate of the two allows in that time.
  * 4. A level whose recorded revision is older than `since` belongs to a deleted policy of the same name. It counts as
@@ -25,7 +25,7 @@ import type {
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import type { LimiterContext, LimitStore, Timeout } from "./context.ts";
 import type { CheckResult } from "./decision.ts";
-import { type Policy, periodOf } from "./policy.ts";
+import { isInline, type Policy, periodOf } from "./policy.ts";
 import { cachedPeriods } from "./quota/periods.ts";
 import { limitKeys } from "./redis/keys.ts";
 
@@ -38,8 +38,8 @@ export interface Level {
   readonly periods?: (storeNowMs?: number) => readonly number[];
   /** Quotas only. See `LevelRules`. */
   readonly extraTtlMs?: number;
-  /** The limits of other policies with the same name (`counter-names.ts`). */
-  readonly others?: ReadonlySet<string> | undefined;
+  /** The names under which the level may be stored, if that is not just `level`. A new level gets the first. */
+  readonly names?: readonly string[] | undefined;
 }
 
 /**
@@ -51,9 +51,11 @@ export function buildLevel(
   policy: Policy,
   key: string,
 ): Level {
-  const { name, counter = name, others, timeZone, resetDay } = policy;
+  const { name, counter = name, levelNames, timeZone, resetDay } = policy;
   const keys = limitKeys(space);
-  if (timeZone === undefined) return { key, level: keys.level(counter, key), rate: policy, others };
+  const toKey = (text: string) => (timeZone === undefined ? keys.level : keys.quota)(text, key);
+  const level = { key, level: toKey(counter), names: levelNames?.map(toKey), rate: policy };
+  if (timeZone === undefined) return level;
   const periods = (storeNowMs?: number) => {
     const nowMs = storeNowMs ?? attempts.clock();
     const { first, startsMs } = cachedPeriods(
@@ -63,8 +65,8 @@ export function buildLevel(
     return [first, ...startsMs];
   };
   // Under a later day, the same period ends up to a month later. If its level were gone by then, it would start again.
-  const extraTtlMs = resetDay === undefined ? 0 : PERIOD_MS.month;
-  return { key, level: keys.quota(counter, key), rate: policy, periods, extraTtlMs };
+  const extraTtlMs = isInline(policy) && periodOf(policy) === "month" ? PERIOD_MS.month : 0;
+  return { ...level, periods, extraTtlMs };
 }
 
 export interface GcraCheck extends Level {
@@ -136,24 +138,16 @@ export function tooManyCorrections({ dependency }: LimitStore): UpstreamError {
 export function toLevelRules({
   key,
   level,
+  names,
   rate,
   periods,
   extraTtlMs = 0,
-  others = NO_OTHER_LIMITS,
 }: Level): LevelRules {
   const { revision, since = 0, limit, windowMs, burst } = rate;
   const numbers = { revision, since, limit, windowMs, burst };
-  return {
-    key,
-    level,
-    rate: numbers,
-    periods: periods?.() ?? null,
-    extraTtlMs,
-    others: [...others],
-  };
+  const [first = level, ...aliases] = names ?? [];
+  return { key, level: first, aliases, rate: numbers, periods: periods?.() ?? null, extraTtlMs };
 }
-
-const NO_OTHER_LIMITS: ReadonlySet<string> = new Set();
 
 /** Returns a copy of the level whose periods follow the store's clock. */
 export function withStoreClock<LevelType extends Level>(

@@ -5,24 +5,15 @@
 
 import type { Context, Env, MiddlewareHandler } from "hono";
 import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
-import { assert } from "../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { traced } from "../../shared/kernel/trace-hook.ts";
-import { constantResult, hasConstantLimit } from "../../shared/protocols/rate-limiting/limits.ts";
 import type { AnyEnv } from "../http/hono/callbacks.ts";
 import { checkCallbacks } from "../http/hono/callbacks.ts";
-import { runMonitored } from "../http/hono/monitoring-hook.ts";
 import { warnOfFailure } from "../http/log.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
 import { tenantLookup } from "../http/tenant-option.ts";
 import { honoEnv } from "../runtime/assert-env.ts";
-import {
-  CHECK_TIMEOUT_MS_MAX,
-  check,
-  type Decision,
-  type InvalidCheck,
-  tenantOf,
-} from "./check.ts";
+import { CHECK_TIMEOUT_MS_MAX, tenantOf } from "./check.ts";
 import { clientKey, isUserKey, warnIfUnidentified } from "./client-key.ts";
 import type { LimiterContext } from "./context.ts";
 import { longestRetryAfterMs } from "./decision.ts";
@@ -34,7 +25,8 @@ import {
   identifyCaller,
   parseUnits,
 } from "./http/caller.ts";
-import { warnOfDoubleCharges } from "./http/double-charges.ts";
+import { logRejection } from "./http/log-only.ts";
+import { constantDecision, decide, type MiddlewareDecision } from "./http/middleware-decision.ts";
 import {
   addHeaders,
   listedPolicies,
@@ -44,10 +36,12 @@ import {
 } from "./http/middleware-response.ts";
 import { policyHeader, rateLimitHeaders } from "./http/rate-limit-headers.ts";
 import {
-  type InlinePolicies,
-  inlinePolicies,
-  parseRequestPolicies,
-} from "./inline/inline-policies.ts";
+  addCharge,
+  type RequestCheck,
+  recordCharges,
+  toRequestCheck,
+} from "./http/request-charges.ts";
+import { type InlinePolicies, inlinePolicies, parsePolicies } from "./inline/inline-policies.ts";
 import { getLimiter } from "./limiter.ts";
 import type { Policy } from "./policy.ts";
 import { clearUsage, type PolicyCharge, settleCharge } from "./policy-charge.ts";
@@ -55,8 +49,8 @@ import { clearUsage, type PolicyCharge, settleCharge } from "./policy-charge.ts"
 export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
   /**
    * The store for this request. Default: the Redis database that `env` names with `UPSTASH_REDIS_REST_URL` and
-   * `UPSTASH_REDIS_REST_TOKEN`, and without Redis the Durable Objects `LimitCounter`. To use another store, create a
-   * limiter once with `createLimiter`, and call its `access()` here.
+   * `UPSTASH_REDIS_REST_TOKEN`, or the Durable Objects `LimitCounter`. With both, `RATE_LIMIT_STORE` decides.
+   * To use another store, create a limiter once with `createLimiter`, and call its `access()` here.
    */
   readonly access?: ((c: Context<E>) => LimiterContext) | undefined;
   /**
@@ -65,7 +59,7 @@ export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
    * A function chooses them for each request, such as by the customer's plan. A caller's usage of a `name` is preserved
    * when `limit` or `burst` change, and also a `gcra`'s `windowMs` or a quota's `timeZone` or `resetDay`. Another
    * `algorithm` or `period`, or another `windowMs` with the remaining algorithms, has a separate count. A `gcra` refills at the old
-   * rate until the first request under the new one. A function's policies share no count with those of a list, and their `revision` has no effect.
+   * rate until the first request under the new one.
    */
   readonly policies: InlinePolicies | ((c: Context<E>) => InlinePolicies | Promise<InlinePolicies>);
   /**
@@ -93,6 +87,12 @@ export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
   readonly tenant?: (
     c: Context<E>,
   ) => string | null | undefined | Promise<string | null | undefined>;
+  /**
+   * Tries a limit on live traffic: requests are counted, but none is rejected and no headers are sent, even while the store
+   * is unavailable. A caller who would have been rejected is logged, once a minute in each isolate: by address, by user ID,
+   * or by the last four characters of `apiKey`. Default: `false`.
+   */
+  readonly logOnly?: boolean | undefined;
   /** A custom response to a request over the limit. The headers are added to it. */
   readonly onLimited?:
     | ((c: Context<E>, retryAfterMs: number) => Response | Promise<Response>)
@@ -139,11 +139,10 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  *   `Kv-Limiter: fail-open`. `closed`, the default: 503 `limiter_unavailable`. One `closed` policy is enough for a 503,
  *   and so is a wrong Redis token.
  * - It takes one round trip to the store, and none for a caller who is known to be over the limit.
- * - A request counts once, however often this limiter is registered. Another with the same policy counts it again, and warns.
+ * - A request counts once under a policy, however many limiters in front of its route have that policy. The highest `cost` applies.
  * - Responses carry `RateLimit-Policy` and `RateLimit`. A limiter inside another one adds its policies to these lists.
  * - Put it after `cors()`, which handles browser preflight requests, and after authentication. Put it before anything
  *   that reads the body or is slow.
- * - Create it once, outside your handlers. One that is created per request starts from zero when its limits change.
  * - It runs in Node, too. There the caller controls `CF-Connecting-IP`, so set `address`.
  *
  * During a flood, an isolate rejects an exhausted key from memory for up to a second, and then sends only as many checks
@@ -164,7 +163,9 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  * }));
  */
 export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>): RateLimiter<E> {
-  const { timeoutMs } = options;
+  const { timeoutMs, logOnly = false } = options;
+  if (typeof logOnly !== "boolean")
+    throw new TypeError("rateLimit: `logOnly` must be true or false");
   checkTimeout(timeoutMs);
   const { access, cost = () => 1 } = options;
   checkCountingOptions(options);
@@ -186,41 +187,41 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     if (countedRequests.has(c)) return await next();
     countedRequests.add(c);
     const ownTenant = findTenant && (await findTenant(c));
-    if (ownTenant === null) return rejectUnknownTenant(c);
+    if (ownTenant === null) return logOnly ? await next() : rejectUnknownTenant(c);
     const caller = await identifyCaller(c, options);
     const tenant = ownTenant ?? (access ? undefined : defaultTenant(c, caller));
-    if (tenant === null) return rejectUnknownTenant(c);
+    if (tenant === null) return logOnly ? await next() : rejectUnknownTenant(c);
     const key = clientKey(caller);
-    const policies = await getPolicies(c);
+    const given = await getPolicies(c);
+    const policies = logOnly
+      ? given.map((policy): Policy => ({ ...policy, onError: "open" }))
+      : given;
     const units = parseUnits("cost", await cost(c));
-    const checks = policies.map((policy) => ({ policy, key, cost: units }));
     const constant = constantDecision(policies);
     if (!constant) warnIfUnidentified(caller);
     let sentAtMs = 0;
-    let location: unknown[] = [];
-    const checkContext = () => {
+    let checks: readonly RequestCheck[] = [];
+    const prepare = () => {
       const context = inlineContext(c, tenant);
       sentAtMs = Math.floor(context.attempts.clock());
-      location = [context.store.dependency, context.space.instance, context.space.tenant];
-      return context;
+      checks = policies.map((policy) => toRequestCheck(c, context, { policy, key, cost: units }));
+      return { context, checks };
     };
-    const decision = constant ?? (await decide(c, checkContext, checks));
+    const decision = constant ?? (await decide(c, prepare, logOnly));
     const isCharged = decision?.kind === "judged" && decision.allowed;
-    if (isCharged) {
-      const byPolicy = policies.map((policy, i) => {
-        const resetAtMs = sentAtMs + (decision.results[i]?.verdict.resetMs ?? 0);
-        return { policy, key, units, finalUnits: 0, resetAtMs };
-      });
-      charges.set(c, { byPolicy, key, access: () => inlineContext(c, tenant) });
-    }
+    const results = isCharged ? decision.results : [];
+    const charged = checks.slice(0, results.length).map((check, i) => {
+      const resetAtMs = sentAtMs + (results[i]?.verdict.resetMs ?? 0);
+      return [check.id, addCharge(check, resetAtMs)] as const;
+    });
+    const byPolicy = charged.map(([, charge]) => charge);
+    if (isCharged) charges.set(c, { byPolicy, key, access: () => inlineContext(c, tenant) });
     const isAllowed = isCharged || decision?.kind === "let_pass";
-    const counters = (constant || units === 0 ? [] : policies).map(
-      ({ name, algorithm, counter }) => ({
-        name,
-        id: JSON.stringify([location, algorithm, counter, key]),
-      }),
-    );
-    const forgetCounters = warnOfDoubleCharges(c, counters);
+    const forgetCounters = recordCharges(c, charged);
+    if (logOnly) {
+      if (decision && !isAllowed) logRejection(decision, { policies, key, tenant });
+      return await next().finally(forgetCounters);
+    }
     try {
       if (isAllowed) await next();
       else await rejectRequest(c, decision, options.onLimited);
@@ -268,8 +269,8 @@ function policySource<E extends Env>({
   policies,
   access,
 }: RateLimitOptions<E>): (c: Context<E>) => readonly Policy[] | Promise<readonly Policy[]> {
-  if (typeof policies === "function") return async (c) => parseRequestPolicies(await policies(c));
-  const fixedPolicies = inlinePolicies(policies, access === undefined ? "env" : "own");
+  if (typeof policies === "function") return async (c) => parsePolicies(await policies(c));
+  const fixedPolicies = inlinePolicies(policies, access !== undefined);
   return () => fixedPolicies;
 }
 
@@ -283,9 +284,15 @@ function tenantSource<E extends Env>(
   );
 }
 
-const CHECK_OPERATION = "rate-limiting.middleware";
-
-const OPTIONS = ["policies", "timeoutMs", "tenant", "access", "onLimited", ...COUNTING_OPTIONS];
+const OPTIONS = [
+  "policies",
+  "timeoutMs",
+  "tenant",
+  "access",
+  "onLimited",
+  "logOnly",
+  ...COUNTING_OPTIONS,
+];
 
 /** What a request was charged. */
 interface RequestCharge {
@@ -332,60 +339,6 @@ async function rejectRequest<E extends Env>(
   else {
     const retryAfterMs = longestRetryAfterMs(decision.results);
     c.res = (await onLimited?.(c, retryAfterMs)) ?? rateLimitedResponse(c, retryAfterMs);
-  }
-}
-
-/** Null if the store is unavailable and a policy is `closed`. */
-type MiddlewareDecision = Decision | Extract<InvalidCheck, { kind: "cost_too_high" }> | null;
-
-/** Decides without the store if there is no policy, or if a policy has a limit of 0. Returns null otherwise. */
-function constantDecision(policies: readonly Policy[]): Decision | null {
-  const results = policies
-    .filter(hasConstantLimit)
-    .map((policy) => ({ policy, verdict: constantResult(policy) }));
-  const allowed = policies.length === 0;
-  return allowed || results.length > 0 ? { kind: "judged", allowed, results } : null;
-}
-
-async function decide(
-  c: Context,
-  access: () => LimiterContext,
-  checks: Parameters<typeof check>[1],
-): Promise<MiddlewareDecision> {
-  const labels: { readonly operation: string; tenant?: string | undefined } = {
-    operation: CHECK_OPERATION,
-  };
-  let hasStoreReplied = false;
-  const onStoreReply = () => {
-    hasStoreReplied = true;
-  };
-  // Building the context can fail too, so it is part of the monitored work.
-  const runCheck = () => {
-    const context = access();
-    labels.tenant = tenantOf(context);
-    return check(context, checks, { onStoreReply });
-  };
-  try {
-    const decision = await runMonitored(
-      c,
-      labels,
-      () => traced(CHECK_OPERATION, runCheck),
-      () => !hasStoreReplied,
-    );
-    const { kind } = decision;
-    assert(
-      kind === "judged" || kind === "let_pass" || kind === "cost_too_high",
-      "policies were checked",
-    );
-    return decision;
-  } catch (error) {
-    if (!(error instanceof UpstreamError)) throw error;
-    warnOfFailure(
-      "rate-limiting: a check failed, so the request is rejected with 503",
-      error,
-      labels.tenant,
-    );
-    return null;
   }
 }
 

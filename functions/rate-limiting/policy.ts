@@ -90,14 +90,15 @@ export interface Policy extends PolicyDefinition {
    * behind, which this policy must ignore.
    */
   readonly since?: number;
-  /** The name of the policy's counters. Default: `name` (see `counter-names.ts`). */
+  /** The name of an inline policy's counters (see `counter-names.ts`). A stored policy counts under its `name`. */
   readonly counter?: string;
-  /**
-   * The limits of the app's other policies with the same name. Set only on the policy that counts under the plain name.
-   */
-  readonly others?: ReadonlySet<string>;
-  /** The limits are sent with each call and may differ between calls, so counter names must not depend on them. */
-  readonly isPerCall?: true;
+  /** The names under which a key's level may be stored. A new level gets the first. Default: only `counter`. */
+  readonly levelNames?: readonly string[] | undefined;
+}
+
+/** Whether the policy comes with each call, so that its limits may differ from call to call. */
+export function isInline({ counter }: Policy): boolean {
+  return counter !== undefined;
 }
 
 export function hasBurst(algorithm: PolicyDefinition["algorithm"]): boolean {

@@ -1,8 +1,6 @@
 /**
  * @module
  * Reads and resets the usage of one key, and lists the keys that have nothing left.
- *
- * Each function takes the counters to inspect: one for a stored policy, and `possibleCounters` for an inline one.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { ScanPosition } from "../../shared/protocols/rate-limiting/store-operations.ts";
@@ -16,12 +14,9 @@ import { recordCorrection } from "./blocked-cache.ts";
 import { type LimiterContext, startTimeBudget, writeOnce } from "./context.ts";
 import type { CheckResult } from "./decision.ts";
 import { buildLevel, evaluateLevels } from "./gcra.ts";
-import { hasLevels, type Policy } from "./policy.ts";
+import { hasLevels, isInline, type Policy } from "./policy.ts";
 import { limitKeys } from "./redis/keys.ts";
 import { peekWindows, windowKeys, windowPort, windowPrefix } from "./windows/windows.ts";
-
-/** One policy, under each name that its counters may have. */
-type Counters = readonly Policy[];
 
 interface Lookup {
   readonly policy: Policy;
@@ -30,45 +25,15 @@ interface Lookup {
 
 type Usage = Lookup & { readonly verdict: CheckResult };
 
-/**
- * Returns what a check of cost 1 would return, from the counter with the least remaining. Charges nothing. One round
- * trip.
- */
+/** Returns what a check of cost 1 would return. Charges nothing. One round trip. */
 export async function readUsage(
   context: LimiterContext,
-  counters: Counters,
+  policy: Policy,
   key: string,
 ): Promise<CheckResult> {
-  const usages = await peek(
-    context,
-    counters.map((policy) => ({ policy, key })),
-  );
-  return strictestVerdict(usages);
-}
-
-/**
- * Like `readUsage`, but applies the limit that the key was last checked under, which may be that of another plan. Up to
- * two round trips.
- */
-export async function readRecordedUsage(
-  context: LimiterContext,
-  counters: Counters,
-  key: string,
-): Promise<CheckResult> {
-  const usages = await peek(
-    context,
-    counters.map((policy) => ({ policy: withRecordedLimits(policy), key })),
-  );
-  // An unused counter of a middleware list would cap a larger plan at the given limit.
-  return strictestVerdict(
-    usages.filter(({ policy, verdict }) => policy.isPerCall || verdict.remaining < policy.burst),
-  );
-}
-
-function strictestVerdict(usages: readonly Usage[]): CheckResult {
-  const [strictest] = usages.toSorted(byLeastRemaining);
-  if (strictest === undefined) throw new MalformedReply();
-  return strictest.verdict;
+  const [usage] = await peek(context, [{ policy, key }]);
+  if (usage === undefined) throw new MalformedReply();
+  return usage.verdict;
 }
 
 export type LimitedKey = { readonly key: string } & Pick<CheckResult, "resetMs" | "retryAfterMs">;
@@ -82,26 +47,22 @@ const OBJECT_STEPS_MAX = 40;
  */
 export async function listLimited(
   context: LimiterContext,
-  counters: Counters,
+  policy: Policy,
   start: ScanPosition,
 ): Promise<ScanResult<LimitedKey, ScanPosition>> {
   const { store, attempts } = context;
-  const prefixedPolicies = counters.map((policy) => ({
-    policy,
-    prefix: keyPrefix(context, policy),
-  }));
-  const prefix = prefixedPolicies.map((entry) => entry.prefix).reduce(commonPrefix);
+  const prefixes = keyPrefixes(context, policy);
+  const prefix = prefixes.reduce(commonPrefix);
   const step = async (cursor: ScanPosition | null) => {
     const { names, next } = await attemptRead(attempts, (timeoutMs) =>
       store.run("scanCounts", { prefix, ...(cursor ?? start) }, timeoutMs),
     );
-    const lookups = prefixedPolicies.flatMap(({ policy, prefix }) =>
-      extractKeys(prefix, names).map((key) => ({ policy, key })),
-    );
+    const keys = new Set(prefixes.flatMap((each) => extractKeys(each, names)));
+    const lookups = [...keys].map((key) => ({ policy, key }));
     const exhausted = (await peek(context, lookups)).filter(({ verdict }) => !verdict.allowed);
     return { items: await dropKeysOnLargerPlans(context, exhausted), next };
   };
-  const requestsPerStep = counters.some(recordsPlanLimits) ? 4 : 2;
+  const requestsPerStep = recordsPlanLimits(policy) ? 4 : 2;
   const stepsMax =
     store.dependency === "redis"
       ? Math.floor(SCAN_REQUESTS_MAX / requestsPerStep)
@@ -121,20 +82,17 @@ export async function listLimited(
  */
 export async function resetUsage(
   context: LimiterContext,
-  counters: Counters,
+  policy: Policy,
   key: string,
 ): Promise<void> {
   const { clock } = context.attempts;
-  const levels = counters.map((policy) => buildLevel(context, policy, key).level);
+  const { level, names = [level] } = buildLevel(context, policy, key);
   const port = { keys: limitKeys(context.space), clock };
   await writeOnce(context, (once, timeoutMs) => {
-    const windows = counters.flatMap((policy) =>
-      hasLevels(policy) ? [] : windowKeys(port, { policy, key }),
-    );
-    const counts = windows.length > 0 ? windows : levels;
+    const counts = hasLevels(policy) ? names : windowKeys(port, { policy, key });
     return context.store.run("reset", { ...once, key, counts }, timeoutMs);
   });
-  for (const level of levels) recordCorrection(context, level, clock());
+  recordCorrection(context, level, clock());
 }
 
 /** Evaluates checks of cost 1 without charging them. All policies must have the same algorithm. */
@@ -160,11 +118,11 @@ async function peek(context: LimiterContext, lookups: readonly Lookup[]): Promis
 
 /** Whether the counters record the numbers of the plan that each key was last charged under. */
 function recordsPlanLimits(policy: Policy): boolean {
-  return policy.isPerCall === true && hasLevels(policy);
+  return isInline(policy) && hasLevels(policy);
 }
 
 /** With revision 0, the store applies the limits that each level has recorded, because every recorded revision is higher. */
-function withRecordedLimits(policy: Policy): Policy {
+export function withRecordedLimits(policy: Policy): Policy {
   return recordsPlanLimits(policy) ? { ...policy, revision: 0 } : policy;
 }
 
@@ -185,9 +143,10 @@ function byLeastRemaining({ verdict: a }: Usage, { verdict: b }: Usage): number 
   return b.retryAfterMs - a.retryAfterMs || a.remaining - b.remaining || b.resetMs - a.resetMs;
 }
 
-function keyPrefix(context: LimiterContext, policy: Policy): string {
-  if (hasLevels(policy)) return buildLevel(context, policy, "").level;
-  return windowPrefix(limitKeys(context.space), policy);
+function keyPrefixes(context: LimiterContext, policy: Policy): readonly string[] {
+  if (!hasLevels(policy)) return [windowPrefix(limitKeys(context.space), policy)];
+  const { level, names = [level] } = buildLevel(context, policy, "");
+  return names;
 }
 
 function commonPrefix(a: string, b: string): string {
@@ -196,10 +155,10 @@ function commonPrefix(a: string, b: string): string {
   return a.slice(0, length);
 }
 
-/** The distinct keys in the names that start with `prefix`. */
+/** The keys in the names that start with `prefix`. */
 function extractKeys(prefix: string, names: readonly string[]): string[] {
   const encoded = names
     .filter((name) => name.startsWith(prefix))
     .map((name) => name.slice(prefix.length).split(":", 1).join(""));
-  return [...new Set(encoded)].map(decodeURIComponent);
+  return encoded.map(decodeURIComponent);
 }

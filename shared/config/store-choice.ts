@@ -1,7 +1,8 @@
 /**
  * @module
  * Chooses between Redis and Durable Objects, for rate limits and for locks. Both default to Redis if any Redis is
- * configured, even partially: a forgotten token must not move their data to another store. Like `read-binding.ts`, this
+ * configured, even partially: a forgotten token must not move their data to another store. The rate limiter
+ * rejects that default if it also has its Durable Object. Like `read-binding.ts`, this
  * module does not import zod.
  */
 import { type Bindings, type MalformedSetting, textRule, textSetting } from "./read-binding.ts";

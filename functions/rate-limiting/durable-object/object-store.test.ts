@@ -1,25 +1,45 @@
+import { Hono } from "hono";
 import { describe, it } from "vitest";
-import { resetIsolate } from "../../../local/testing/reset-isolate.ts";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
+import { patternsOf } from "../../library/patterns-of.ts";
+import { createLimiter, rateLimit, rateLimiting } from "../index.ts";
 
 const REDIS = { UPSTASH_REDIS_REST_URL: "http://127.0.0.1:1", UPSTASH_REDIS_REST_TOKEN: "token" };
 const OBJECTS = { LIMIT_COUNTER: { getByName: () => ({}) } };
 
-describe("a Worker that could count in either store", () => {
+describe("a Worker's store for rate limits", () => {
   it.for([
-    ["Redis was added beside LimitCounter", 1, { ...REDIS, ...OBJECTS }],
-    ["it names Redis", 0, { ...REDIS, ...OBJECTS, RATE_LIMIT_STORE: "redis" }],
-    ["it names the objects", 0, { ...REDIS, ...OBJECTS, RATE_LIMIT_STORE: "durable-objects" }],
-    ["it has only Redis", 0, REDIS],
-    ["it has only LimitCounter", 0, OBJECTS],
-  ] as const)("when %s, logs %i warnings", async ([, count, env], { expect }) => {
-    const warn = spyOnLog("warn");
-    resetIsolate();
-    const { createLimiter } = await import("../limiter.ts");
-    createLimiter({ env });
-    createLimiter({ env });
-    expect(warn.mock.calls.flat()).toEqual(
-      Array(count).fill(expect.stringContaining("Set RATE_LIMIT_STORE to durable-objects")),
+    ["it names Redis", "redis", { ...REDIS, ...OBJECTS, RATE_LIMIT_STORE: "redis" }],
+    [
+      "it names the objects",
+      "durable-object",
+      { ...REDIS, ...OBJECTS, RATE_LIMIT_STORE: "durable-objects" },
+    ],
+    ["it has only Redis", "redis", REDIS],
+    ["it has only LimitCounter", "durable-object", OBJECTS],
+  ] as const)("when %s, is %s", ([, dependency, env], { expect }) => {
+    expect(createLimiter({ env }).access().store.dependency).toBe(dependency);
+  });
+
+  it("must be named once it has both, even by a policy that fails open", async ({ expect }) => {
+    spyOnLog("error");
+    const env = { ...REDIS, ...OBJECTS };
+    const choices = /RATE_LIMIT_STORE to "redis" .* "durable-objects"/;
+    const policy = {
+      name: "api",
+      algorithm: "quota",
+      limit: 1,
+      period: "day",
+      onError: "open",
+    } as const;
+    expect(() => createLimiter({ env })).toThrow(choices);
+    await expect(patternsOf(rateLimiting)(env).limiter(policy).check("ann")).rejects.toThrow(
+      choices,
     );
+    const app = new Hono().use(rateLimit({ policies: [policy], user: () => "ann" }));
+    expect(await (await app.request("/", {}, env)).json()).toMatchObject({
+      status: 503,
+      detail: expect.stringMatching(choices),
+    });
   });
 });

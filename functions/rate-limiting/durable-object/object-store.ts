@@ -10,7 +10,6 @@ import type { LimitStoreChoice } from "../../../shared/config/store-choice.ts";
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import type {
   CallOf,
   ExpectedPolicy,
@@ -58,18 +57,18 @@ export interface LimitCounterStub {
 
 const LIMIT_COUNTER: ObjectBinding<LimitCounterStub> = objectBinding("LIMIT_COUNTER");
 
-const MOVED_TO_REDIS_WARNING =
-  "rate-limiting counts in Redis because Redis is configured and RATE_LIMIT_STORE is not set. Counts and policies in the Durable Object LimitCounter do not apply, so every limit and quota counted there starts from zero. Set RATE_LIMIT_STORE to durable-objects to keep using them, or to redis to confirm the choice.";
+const BOTH_STORES =
+  'This Worker has both Redis and the Durable Object LimitCounter, and rate limits counted in one do not apply in the other. In the vars of your Wrangler configuration, set RATE_LIMIT_STORE to "redis" if they were counted in Redis so far, or else to "durable-objects".';
 
 /**
  * Whether a deployment counts in Durable Objects rather than Redis.
  *
- * @throws NotConfigured if the setting is malformed, or if the Durable Object is needed but not bound
+ * @throws NotConfigured if the setting is malformed, if both stores exist without it, or if the Durable Object is needed but not bound
  */
 export function countsInObjects(choice: LimitStoreChoice, objects: ObjectLookup): boolean {
   if (choice.kind === "malformed") throw new NotConfigured(choice);
   if (choice.kind === "redis") {
-    if (!choice.isExplicit && objects(LIMIT_COUNTER) !== null) warnOnce(MOVED_TO_REDIS_WARNING);
+    if (!choice.isExplicit && objects(LIMIT_COUNTER) !== null) throw new NotConfigured(BOTH_STORES);
     return false;
   }
   if (objects(LIMIT_COUNTER) !== null) return true;

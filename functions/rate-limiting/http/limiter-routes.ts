@@ -1,13 +1,9 @@
 /**
  * @module
  * The routes of `kv.limiter`. Each request carries its policy, so nothing is stored or read first.
- *
- * Checks, reservations and settlements use the counters of the middleware's policy functions. Reading, listing and
- * resetting also reach the counters of the middleware's fixed policy lists.
  */
 
 import * as z from "zod";
-import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { type Endpoint, type EndpointSpec, endpoint } from "../../http/endpoint.ts";
 import { SCAN_PAGE_DESCRIPTION } from "../../http/key-value/skip-empty-pages.ts";
 import { empty, json } from "../../http/reply.ts";
@@ -15,11 +11,10 @@ import { NextNames } from "../../http/request/names.ts";
 import { check } from "../check.ts";
 import { parseClientKey } from "../client-key.ts";
 import { toHoldId } from "../gcra.ts";
-import { isInMiddlewareList, perCallPolicy, possibleCounters } from "../inline/counter-names.ts";
 import { type DiscoveredPolicy, discoverPolicies } from "../inline/discover-policies.ts";
-import { ALGORITHMS, hasBurst, type Policy, periodOf } from "../policy.ts";
+import { ALGORITHMS, hasBurst, periodOf } from "../policy.ts";
 import { PERIODS } from "../quota/periods.ts";
-import { listLimited, readRecordedUsage, readUsage, resetUsage } from "../usage.ts";
+import { listLimited, readUsage, resetUsage, withRecordedLimits } from "../usage.ts";
 import { createInlineContext } from "./call-context.ts";
 import {
   LIMITER_CHECK,
@@ -113,7 +108,7 @@ export const limiterRoutes: readonly Endpoint[] = [
   endpoint("POST /limiter/check", LIMITER_CHECK, async (call) => {
     const { policy, key, cost, timeoutMs } = call.body;
     const context = { ...createInlineContext(call), timeoutMs };
-    const decision = await check(context, [{ policy: toChargedPolicy(policy), key, cost }]);
+    const decision = await check(context, [{ policy, key, cost }]);
     return checkReply(decision, singleCheckFields(policy.name, "body.policy"));
   }),
   endpoint("POST /limiter/reserve", LIMITER_RESERVE, async (call) => {
@@ -121,44 +116,27 @@ export const limiterRoutes: readonly Endpoint[] = [
     const context = { ...createInlineContext(call), timeoutMs };
     const reservation = context.newId();
     const hold = { id: toHoldId(reservation), ttlMs };
-    const checks = [{ policy: toChargedPolicy(policy), key, cost }];
+    const checks = [{ policy, key, cost }];
     const decision = await check(context, checks, { hold });
     return reserveReply(decision, singleCheckFields(policy.name, "body.policy"), reservation);
   }),
   endpoint("POST /limiter/settle", LIMITER_SETTLE, (call) =>
-    settleReply(call, createInlineContext(call), {
-      ...call.body,
-      policy: toChargedPolicy(call.body.policy),
-    }),
+    settleReply(call, createInlineContext(call), call.body),
   ),
   endpoint("POST /limiter/usage", LIMITER_USAGE, async (call) => {
     const { policy, key, useRecordedLimit } = call.body;
-    const read = useRecordedLimit ? readRecordedUsage : readUsage;
-    return json(await read(createInlineContext(call), possibleCounters(policy), key), 200);
+    const applied = useRecordedLimit ? withRecordedLimits(policy) : policy;
+    return json(await readUsage(createInlineContext(call), applied, key), 200);
   }),
   endpoint("POST /limiter/limited", LIMITER_LIMITED, async (call) => {
     const { policy, cursor } = call.body;
-    const page = await listLimited(
-      createInlineContext(call),
-      possibleCounters(policy),
-      parseCursor(cursor),
-    );
+    const page = await listLimited(createInlineContext(call), policy, parseCursor(cursor));
     const keys = page.items.map((item) => ({ ...item, key: parseClientKey(item.key) }));
     return json({ keys, cursor: formatCursor(page.next) }, 200);
   }),
   endpoint("POST /limiter/reset", LIMITER_RESET, async (call) => {
     const { policy, key } = call.body;
-    await resetUsage(createInlineContext(call), possibleCounters(policy), key);
+    await resetUsage(createInlineContext(call), policy, key);
     return empty(204);
   }),
 ];
-
-/** The policy with the counters that `kv.limiter` charges. */
-function toChargedPolicy(policy: Policy): Policy {
-  if (isInMiddlewareList(policy)) {
-    warnOnce(
-      `kv.limiter: the middleware has the policy "${policy.name}" in a list, so check, reserve and settle count separately from it. To share one count, give the middleware a function: policies: () => [policy].`,
-    );
-  }
-  return perCallPolicy(policy);
-}

@@ -29,7 +29,7 @@ const policy = z
     ...settings,
     resetDay: ResetDay,
     revision: z.int().min(1).optional().meta({
-      description: "Only for reading the counters of a middleware whose policy has one",
+      description: "Has no effect, because the policy of each call applies",
     }),
   })
   .meta({

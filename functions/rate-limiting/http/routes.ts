@@ -130,7 +130,7 @@ export const rateLimitingRoutes = [
     const context = createContext(call);
     const policy = await loadPolicy(context, name);
     if (policy === null) return noSuchPolicy(name);
-    const { items, next } = await listLimited(context, [policy], parseCursor(call.query.cursor));
+    const { items, next } = await listLimited(context, policy, parseCursor(call.query.cursor));
     return json({ keys: items, cursor: formatCursor(next) }, 200);
   }),
   endpoint("DELETE /policies/{policy}/keys/{key}", RESET_USAGE, (call) =>
@@ -172,14 +172,14 @@ async function usageReply(call: Call<{ readonly policy: string }>, key: string) 
   const context = createContext(call);
   const policy = await loadPolicy(context, call.params.policy);
   if (policy === null) return noSuchPolicy(call.params.policy);
-  return json(await readUsage(context, [policy], key), 200);
+  return json(await readUsage(context, policy, key), 200);
 }
 
 async function resetReply(call: Call<{ readonly policy: string }>, key: string) {
   const context = createContext(call);
   const policy = await loadPolicy(context, call.params.policy);
   if (policy === null) return noSuchPolicy(call.params.policy);
-  await resetUsage(context, [policy], key);
+  await resetUsage(context, policy, key);
   return empty(204);
 }
 

@@ -1,114 +1,79 @@
 /**
  * @module
- * Names the counters of an inline policy. Two limiters with the same name and different limits, such as copies of an
- * example, must not charge each other's callers. The first limiter therefore counts under the plain name, even when a
- * deployment changes its limits. The others count under their name and limits.
+ * Names the counters of inline policies. A policy's name identifies its count, in a list, in a function and in `kv.limiter`.
  *
- * If a deployment changes which limiter is first, the new first one starts from zero: levels record the limits that
- * they were counted under, and the store is sent the limits of the other limiters.
- *
- * The same limiter must be first in every isolate. Modules load in the same order everywhere, but requests arrive in
- * any order, so a limiter that is created inside a request is never the first.
+ * Up to 0.16.0, these stored a `gcra`'s or a quota's level under different names, and quotas outlive a release. A check
+ * therefore reads all of those names, in one command, and continues the level where it finds it. Nothing is moved, and a
+ * new level gets the name that 0.16.0 would look for, so a gradual deploy or a rollback refills nothing either.
  */
 
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { isGlobalScope } from "../../runtime/is-global-scope.ts";
-import { hasLevels, isGcra, type Policy, type PolicyDefinition } from "../policy.ts";
+import { hasLevels, isGcra, type Policy } from "../policy.ts";
 
-interface FirstPolicy {
-  readonly numbers: string;
-  readonly resetDay?: number | undefined;
-  /** The limit, window and burst of each later policy with the same name. */
-  readonly others: Set<string>;
-  isWarned: boolean;
+/**
+ * Gives a policy its counter. The name omits the limit and burst, so that usage survives a change of plan, and includes the
+ * window, except for `gcra`, which can convert usage to another window. The policy in the code always applies, so it has
+ * no revision of its own.
+ */
+export function withCounter(policy: Policy): Policy {
+  const { name, algorithm, windowMs } = policy;
+  const counter = `${name} ${algorithm}/${isGcra(policy) ? "" : windowMs}`;
+  const levelNames = hasLevels(policy) ? [counter, name, nameWithLimits(policy)] : undefined;
+  return { ...policy, revision: 1, counter, levelNames };
 }
 
-const firstPolicies = /* @__PURE__ */ isolateWide(
-  "first-policies@1",
-  () => new Map<string, FirstPolicy>(),
+/** The policies of the lists that were created at startup, and that count in the Worker's own store. */
+const declared = /* @__PURE__ */ isolateWide(
+  "declared-policies@1",
+  () => new Map<string, Policy>(),
 );
 
-/**
- * The maximum number of registered policy names. Only an app that generates names exceeds it, and its further policies
- * count under their plain name.
- */
-const FIRST_POLICIES_MAX = 1_000;
-const OTHER_LIMITS_MAX = 16;
+/** Only a program that generates names exceeds this, and its further policies are not listed until they have usage. */
+const DECLARED_MAX = 1_000;
+
+export function declaredPolicies(): Policy[] {
+  return [...declared.values()];
+}
+
+/** The zones that `Intl` accepts although they are no IANA names. A policy that had one must now name another. */
+const ZONE_ABBREVIATIONS =
+  "ACT AET AGT ART AST BET BST CAT CNT CST CTT EAT ECT IET IST JST MIT NET NST PLT PNT PRT PST SST VST";
 
 /**
- * @param store distinguishes limiters that count in different stores
- * @returns in `counter`, either the policy's name or a string with spaces, which cannot be a policy name
+ * Registers a policy of a middleware's list, which must already have its counter.
+ *
+ * @throws TypeError if another list contradicts it
  */
-export function assignCounter(
-  name: string,
-  definition: PolicyDefinition,
-  store: string,
-): Pick<Policy, "counter" | "others"> {
-  const numbers = formatLimits(definition);
-  const key = registryKey(name, definition, store);
-  const first = firstPolicies.get(key);
-  if (first === undefined && isGlobalScope()) {
-    const others = new Set<string>();
-    if (firstPolicies.size < FIRST_POLICIES_MAX)
-      firstPolicies.set(key, { numbers, resetDay: definition.resetDay, others, isWarned: false });
-    return { counter: name, others };
+export function declareInList(policy: Policy, hasOwnStore: boolean): Policy {
+  if (policy.limit === 0) return policy;
+  rejectContradiction(policy);
+  const { name, counter = name, levelNames, timeZone = "UTC" } = policy;
+  if (!isGlobalScope()) {
+    const zones = timeZone === "UTC" ? [] : ZONE_ABBREVIATIONS.split(" ");
+    const abbreviated = zones.map((zone) => nameWithLimits({ ...policy, timeZone: zone }));
+    return { ...policy, levelNames: levelNames && [...levelNames, ...abbreviated] };
   }
-  if (first?.numbers === numbers) return { counter: name, others: first.others };
-  const { limit, windowMs, burst } = definition;
-  if (first && first.others.size < OTHER_LIMITS_MAX)
-    first.others.add(`${limit} ${windowMs} ${burst}`);
-  if (first?.isWarned === false) {
-    first.isWarned = true;
-    console.warn(
-      `rateLimit: two policies with different numbers are called "${name}". Each counts for itself. Give one of them another name.`,
+  if (!hasOwnStore && declared.size < DECLARED_MAX) declared.set(counter, policy);
+  return { ...policy, levelNames: levelNames && [...new Set([name, ...levelNames])] };
+}
+
+/** The lists that the running code has just created. It is emptied afterwards, because a dev server reloads edited modules. */
+const justCreated = /* @__PURE__ */ isolateWide("new-policies@1", () => new Map<string, string>());
+
+/** Copies of one example must not share a count: the generous one would refill the strict one. */
+function rejectContradiction(policy: Policy): void {
+  const id = hasLevels(policy) ? `${policy.name} ${policy.algorithm}` : `${policy.counter}`;
+  const limits = nameWithLimits(policy);
+  if ((justCreated.get(id) ?? limits) !== limits)
+    throw new TypeError(
+      `rateLimit: two policies with different numbers are called "${policy.name}", so they would share one count. If they are plans of one policy, return them from a function: policies: () => [plan]. Otherwise give one another name, under which it counts from zero.`,
     );
-  }
-  return { counter: `${name} ${numbers}` };
+  if (justCreated.size === 0) void Promise.resolve().then(() => justCreated.clear());
+  justCreated.set(id, limits);
 }
 
-/**
- * Adapts a policy that comes from the middleware's policy function or from `kv.limiter`. Its counter name omits the
- * limit and burst, so that usage survives a change of plan. The name includes the window, except for `gcra`, which can
- * convert usage to another window. The revision is always 1, or a plan with a higher revision would keep applying after
- * the customer has left it.
- */
-export function perCallPolicy(policy: Policy): Policy {
-  const counter = `${policy.name} ${policy.algorithm}/${isGcra(policy) ? "" : policy.windowMs}`;
-  return { ...policy, revision: 1, counter, isPerCall: true };
-}
-
-/**
- * Returns the policy under each counter name that the middleware may use for it: the name for a policy function, for
- * the first list with this policy name, and for any later list. The policy alone does not reveal which one applies.
- */
-export function possibleCounters(policy: Policy): readonly Policy[] {
-  const nameWithLimits = `${policy.name} ${formatLimits(policy)}`;
-  return [perCallPolicy(policy), policy, { ...policy, counter: nameWithLimits }];
-}
-
-/** Whether a middleware in this isolate has a policy of this name and kind in a list. */
-export function isInMiddlewareList(policy: Policy): boolean {
-  return firstPolicies.has(registryKey(policy.name, policy, "env"));
-}
-
-/** The policies that middleware in this isolate has in lists, each as `<name> <numbers>` and any `resetDay`. */
-export function declaredCounters(): string[] {
-  return [...firstPolicies].flatMap(([key, { numbers, resetDay }]) => {
-    const [store, , name] = key.split(" ");
-    return store === "env" ? [`${name} ${numbers}${resetDay ? ` ${resetDay}` : ""}`] : [];
-  });
-}
-
-function registryKey(name: string, definition: PolicyDefinition, store: string): string {
-  return `${store} ${hasLevels(definition) ? definition.algorithm : "window"} ${name}`;
-}
-
-/**
- * Formats the settings that go into a counter name. It omits `onError` and `resetDay`, because policies that differ
- * only in those share their counters.
- */
-function formatLimits({ algorithm, limit, windowMs, burst, timeZone }: PolicyDefinition): string {
-  return [algorithm, limit, windowMs, burst, ...(timeZone === undefined ? [] : [timeZone])].join(
-    " ",
-  );
+/** It omits `onError` and `resetDay`, in which the lists of one policy may differ. */
+function nameWithLimits({ name, algorithm, limit, windowMs, burst, timeZone }: Policy): string {
+  return [name, algorithm, limit, windowMs, burst, timeZone].join(" ").trimEnd();
 }

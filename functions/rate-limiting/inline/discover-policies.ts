@@ -14,9 +14,9 @@ import {
 import { APP_TENANT } from "../../runtime/main-redis.ts";
 import type { LimiterContext } from "../context.ts";
 import { buildLevel, toLevelRules } from "../gcra.ts";
-import { ALGORITHMS, type Policy, type PolicyDefinition } from "../policy.ts";
+import { ALGORITHMS, isGcra, type Policy, type PolicyDefinition } from "../policy.ts";
 import { limitKeys } from "../redis/keys.ts";
-import { declaredCounters } from "./counter-names.ts";
+import { declaredPolicies } from "./counter-names.ts";
 
 export interface DiscoveredPolicy extends Omit<PolicyDefinition, "onError"> {
   readonly name: string;
@@ -46,7 +46,7 @@ export async function discoverPolicies(
   start: ScanPosition,
 ): Promise<ScanResult<DiscoveredPolicy, ScanPosition>> {
   const { store, attempts, space } = context;
-  const inMiddleware = declaredCounters().flatMap(parseFixedLimitCounter);
+  const inMiddleware = declaredPolicies();
   const declared = space.tenant === APP_TENANT ? inMiddleware : [];
   const prefix = limitKeys(space).inlinePrefix;
   const step = async (cursor: ScanPosition | null) => {
@@ -54,28 +54,19 @@ export async function discoverPolicies(
       store.run("scanCounts", { prefix, ...(cursor ?? start) }, timeoutMs),
     );
     const counters = names.map((name) => parseCounter(name.slice(prefix.length)));
-    // Another tenant sees a middleware's policy once it has been counted there. Only a gcra's counter records all settings.
-    const counted = inMiddleware.filter(({ name, algorithm }) =>
-      counters.some(
-        (counter) =>
-          counter.name === name &&
-          (algorithm === "quota" ? counter.isQuota : algorithm !== "gcra" && counter.isWindow),
-      ),
+    // Another tenant sees a middleware's policy once it has been counted there.
+    const counted = inMiddleware.filter((policy) =>
+      counters.some((one) => isCounterOf(policy, one)),
     );
-    const known = [...declared, ...counted];
-    const countersToProbe = counters.filter(
-      ({ name, isWindow }) =>
-        !isWindow &&
-        parseFixedLimitCounter(name).length === 0 &&
-        !known.some((candidate) => candidate.name === name),
+    // Only a gcra's level records all settings, which may be those of another plan.
+    const undeclared = counters.filter((one) =>
+      counted.every((policy) => isGcra(policy) || !isCounterOf(policy, one)),
     );
+    const levels = undeclared.filter(({ isWindow }) => !isWindow);
     const discovered = [
       ...counted,
-      ...counters.flatMap(({ name }) => [
-        ...parseFixedLimitCounter(name),
-        ...parseWindowCounter(name),
-      ]),
-      ...(await probeLevelPolicies(context, countersToProbe)),
+      ...undeclared.flatMap(({ name }) => parseWindowCounter(name)),
+      ...(await probeLevelPolicies(context, levels)),
     ];
     return { items: deduplicate(discovered), next };
   };
@@ -94,16 +85,12 @@ function parseCounter(text: string): Counter {
   return { isQuota: kind === "quota", isWindow: kind === "counter", name, key };
 }
 
-/**
- * Reconstructs a policy from a counter name that contains its limits. Returns an empty list for any other name.
- * @param counter `<name> <algorithm> <limit> <windowMs> <burst>`, followed by a quota's time zone and day
- */
-function parseFixedLimitCounter(counter: string): DiscoveredPolicy[] {
-  const [name = "", text, limit, windowMs, burst, timeZone, day] = counter.split(" ");
-  const algorithm = [...ALGORITHMS, "quota" as const].find((candidate) => candidate === text);
-  if (algorithm === undefined) return [];
-  const numbers = { limit: Number(limit), windowMs: Number(windowMs), burst: Number(burst) };
-  return [{ name, algorithm, ...numbers, timeZone, ...(day && { resetDay: Number(day) }) }];
+function isCounterOf(
+  { algorithm, counter, levelNames }: Policy,
+  { name, isQuota, isWindow }: Counter,
+): boolean {
+  if (levelNames === undefined) return name === counter;
+  return !isWindow && isQuota === (algorithm === "quota") && levelNames.includes(name);
 }
 
 /**
@@ -160,5 +147,7 @@ async function probeLevelPolicies(
 }
 
 function deduplicate(policies: readonly DiscoveredPolicy[]): DiscoveredPolicy[] {
-  return [...new Map(policies.map((policy) => [JSON.stringify(policy), policy])).values()];
+  const identify = ({ name, algorithm, limit, windowMs, burst, unknown }: DiscoveredPolicy) =>
+    [name, algorithm, limit, windowMs, burst, unknown].join(" ");
+  return [...new Map(policies.map((policy) => [identify(policy), policy])).values()];
 }

@@ -4,7 +4,7 @@ import { inlinePolicies } from "./inline-policies.ts";
 
 /** Calls it as a JavaScript program would, without type checks. */
 const policiesOf = (...given: readonly object[]) =>
-  inlinePolicies(given as Parameters<typeof inlinePolicies>[0], "test");
+  inlinePolicies(given as Parameters<typeof inlinePolicies>[0], true);
 
 const MINUTE = { name: "api", algorithm: "gcra", limit: 100, windowMs: 60_000 };
 const DAY = { name: "day", algorithm: "quota", limit: 100, period: "day" };
@@ -78,7 +78,7 @@ describe("an inline policy", () => {
     for (const name of [undefined, null, 5]) {
       expect(() => policiesOf({ ...MINUTE, name })).toThrow("each policy needs its own `name`");
     }
-    expect(() => inlinePolicies({} as [], "test")).toThrow(
+    expect(() => inlinePolicies({} as [], true)).toThrow(
       "`policies` must be a list of at most 8 entries",
     );
   });

@@ -26,7 +26,7 @@ import {
   type Policy,
   type QuotaDefinition,
 } from "../policy.ts";
-import { assignCounter, perCallPolicy } from "./counter-names.ts";
+import { declareInList, withCounter } from "./counter-names.ts";
 
 /** A policy that is defined in code. It shares no counters with a stored policy of the same name. */
 export interface InlinePolicy extends CommonSettings {
@@ -59,33 +59,21 @@ export interface InlineQuota
 
 interface CommonSettings {
   /**
-   * Appears in the headers. 1 to 128 characters of `A-Z a-z 0-9 . _ ~ : @ -`. In lists, policies with the same name and numbers
-   * share their counters. With different numbers they count separately, and a warning is logged. Policies that a function
-   * returns share counters with each other and with `kv.limiter`, whatever their limits are, but not with those of a list.
+   * Appears in the headers. 1 to 128 characters of `A-Z a-z 0-9 . _ ~ : @ -`. Policies with the same name share one count,
+   * in a list, in a function and in `kv.limiter`. Two lists that give one name different numbers throw.
    */
   readonly name: string;
   /** Whether requests fail (`closed`) or are allowed (`open`) while the store is unavailable. Default: `closed`. */
   readonly onError?: OnError | undefined;
-  /**
-   * Only for policies in a list. Increase it with every deployment that changes the policy: while both versions run, the higher
-   * revision applies to both. It also stays in force after a rollback, and a warning is logged. Default: 1.
-   */
+  /** Has no effect, because the policy in your code always applies. Only `kv.rateLimit` needs a revision. */
   readonly revision?: number | undefined;
 }
 
 export type InlinePolicies = readonly (InlinePolicy | InlineQuota)[];
 
-/** @param store identifies the store in which the policies count: see `assignCounter` */
-export function inlinePolicies(input: InlinePolicies, store: string): readonly Policy[] {
-  return validatePolicies(input).map((policy) => ({
-    ...policy,
-    ...assignCounter(policy.name, policy, store),
-  }));
-}
-
-/** Validates the policies that a function has returned for one request. The isolate retains no state for them. */
-export function parseRequestPolicies(input: InlinePolicies): readonly Policy[] {
-  return validatePolicies(input).map(perCallPolicy);
+/** Validates a middleware's list. `hasOwnStore` is true if it does not count in the Worker's store. */
+export function inlinePolicies(input: InlinePolicies, hasOwnStore: boolean): readonly Policy[] {
+  return parsePolicies(input).map((policy) => declareInList(policy, hasOwnStore));
 }
 
 export interface PolicyInput extends DefinitionInput {
@@ -116,13 +104,13 @@ export function parseInlinePolicy(input: PolicyInput): Policy | SettingIssue[] {
       `rateLimit: ${describeIssue(name, issue)}. The policy applies, but may be off by rounding.`,
     );
   }
-  return { ...definition, name, revision };
+  return withCounter({ ...definition, name, revision });
 }
 
 const NAME_FORMAT = "1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -";
 
-/** Validates the policies, and drops those whose limit is `Infinity`. */
-function validatePolicies(input: InlinePolicies): readonly Policy[] {
+/** Validates the policies, and drops those whose limit is `Infinity`. The isolate retains no state for them. */
+export function parsePolicies(input: InlinePolicies): readonly Policy[] {
   assert(
     Array.isArray(input) && input.length <= CHECKS_MAX,
     "`policies` must be a list of at most 8 entries",

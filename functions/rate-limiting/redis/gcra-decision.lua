@@ -29,10 +29,10 @@ local function compute_wait_ms(state, cost, is_hold)
 end
 
 -- Returns the command that stores the level. The key expires once the usage has reset, but not before ttl_ms_min.
-local function store_command(key, state, ttl_ms_min)
+local function store_command(state, ttl_ms_min)
   local text = string.format(
     '%.0f %.0f %.0f %.0f %.0f %.0f %.0f',
-    state.level * (state.policy.window_ms / state.unit),
+    (state.level - state.elsewhere) * (state.policy.window_ms / state.unit),
     state.at_ms,
     state.policy.revision,
     state.policy.limit,
@@ -46,7 +46,7 @@ local function store_command(key, state, ttl_ms_min)
   end
   return {
     'SET',
-    key,
+    state.key,
     table.concat(parts, ' '),
     'PX',
     math.max(compute_reset_ms(state), tonumber(ttl_ms_min)) + (state.margin_ms or 0),

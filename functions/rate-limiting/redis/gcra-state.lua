@@ -9,9 +9,9 @@
 -- do not drain.
 --
 -- Needs from quota.lua: read_quota
--- Defines: decode_policy, read_level
+-- Defines: decode_policy, find_level
 
-local function decode_policy(revision, since, limit, window_ms, burst, periods, others)
+local function decode_policy(revision, since, limit, window_ms, burst, periods, alias_count)
   return {
     revision = tonumber(revision),
     since = tonumber(since), -- the revision at which the policy was created, or 0
@@ -19,7 +19,7 @@ local function decode_policy(revision, since, limit, window_ms, burst, periods, 
     window_ms = tonumber(window_ms),
     burst = tonumber(burst),
     periods = periods ~= '' and periods, -- only for a quota, see quota.lua
-    others = others, -- ` <limit> <window_ms> <burst> ` for every other policy that an app declares under this name
+    alias_count = tonumber(alias_count), -- only for an inline policy, see find_level
   }
 end
 
@@ -45,16 +45,10 @@ local function decode_level(text)
   }
 end
 
--- A level may belong to a deleted policy of the same name, or to one that used this key before a deployment changed the
--- order of an app's policies.
+-- A level may belong to a deleted policy of the same name, or to an inline quota with another period.
 local function is_of_other_policy(stored, policy)
-  if stored.revision < policy.since then
-    return true
-  elseif policy.others == '' then
-    return false
-  end
-  local numbers = string.format(' %.0f %.0f %.0f ', stored.limit, stored.window_ms, stored.burst)
-  return string.find(policy.others, numbers, 1, true) ~= nil
+  return stored.revision < policy.since
+    or (policy.alias_count > 0 and policy.periods and stored.window_ms ~= policy.window_ms)
 end
 
 local function add_active_holds(state, holds, ending_hold_id)
@@ -118,6 +112,7 @@ local function unused_state(policy, now)
     behind_ms = 0, -- how long until the level drains again
     holds = {},
     held = 0, -- the units of all holds
+    elsewhere = 0, -- the part of the level that is stored under other keys
   }
 end
 
@@ -145,8 +140,35 @@ local function read_level(text, now, policy, ending_hold_id)
   if stored then
     add_active_holds(state, stored.holds, ending_hold_id)
     state.is_outdated = is_outdated(stored, state)
-    state.newer_policy = stored.revision > policy.revision
+    -- An inline policy always applies, unless the caller asks for the recorded one with revision 0.
+    state.newer_policy = (policy.alias_count == 0 or policy.revision == 0)
+      and stored.revision > policy.revision
       and { stored.revision, stored.limit, stored.window_ms, stored.burst }
   end
   return state
+end
+
+-- Like read_level, for the key at `first` and the policy's aliases, which follow it. Sets `key` to the one to write:
+-- the one that has the ending hold, or else the most usage, or else the first. So a level stays where it is. If several
+-- keys have usage, because an earlier release counted them separately, all of it counts, but only one is written.
+local function find_level(keys, texts, first, now, policy, ending_hold_id)
+  local found
+  local total = 0
+  for i = first, first + policy.alias_count do
+    if i == first or texts[i] then
+      local state = read_level(texts[i], now, policy, ending_hold_id)
+      if not state.level then
+        return state
+      end
+      state.key = keys[i]
+      state.usage = state.level + state.held * state.unit
+      total = total + state.usage
+      if not found or state.was_held or (state.usage > found.usage and not found.was_held) then
+        found = state
+      end
+    end
+  end
+  found.elsewhere = total - found.usage
+  found.level = found.level + found.elsewhere
+  return found
 end

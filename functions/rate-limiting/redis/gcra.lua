@@ -1,8 +1,8 @@
 #!lua flags=allow-key-locking
 -- Checks requests with the generic cell rate algorithm or against quotas. Charges all of them or none.
 --
--- KEYS[i]         level (string): the caller's usage for check i, see gcra-state.lua
--- ARGV[8i-7..8i]  of check i: revision, since, limit, window_ms, burst, periods of a quota or '', others, cost
+-- KEYS            for each check, its level (string) and that level's aliases: the caller's usage, see gcra-state.lua
+-- ARGV[8i-7..8i]  of check i: revision, since, limit, window_ms, burst, periods of a quota or '', alias_count, cost
 -- ARGV[8n+1]      ttl_ms_min: minimum TTL of a stored level
 -- ARGV[8n+2]      mode: 1 to charge what is allowed, 0 to peek, `<id> <ttl_ms>` to reserve it
 --
@@ -14,7 +14,7 @@
 -- Needs from clock.lua: now_ms
 -- Needs from tuples.lua: tuples
 -- Needs from expected-policy.lua: stored_revision, stored_since, with_policy
--- Needs from gcra-state.lua: decode_policy, read_level
+-- Needs from gcra-state.lua: decode_policy, find_level
 -- Needs from gcra-decision.lua: compute_wait_ms, decision, store_command
 
 local ttl_ms_min = ARGV[#ARGV - 1]
@@ -24,15 +24,17 @@ local hold_id, hold_ttl_ms = string.match(mode, '^(%d+) (%d+)$')
 
 local function decode_checks()
   local checks = {}
-  for revision, since, limit, window_ms, burst, periods, others, cost in tuples(8, ARGV, 1, #ARGV - 2) do
+  local first_key = 1
+  for revision, since, limit, window_ms, burst, periods, alias_count, cost in tuples(8, ARGV, 1, #ARGV - 2) do
     local i = #checks + 1
     -- A caller that has not cached the policy sends the definition that it expects (a guess, see expected-policy.lua).
     -- Revision 0 then means that the first check takes its revision and `since` from the stored policy.
     if i == 1 and stored_revision and revision == '0' then
       revision, since = stored_revision, stored_since
     end
-    local policy = decode_policy(revision, since, limit, window_ms, burst, periods, others)
-    checks[i] = { key = KEYS[i], policy = policy, cost = tonumber(cost) }
+    local policy = decode_policy(revision, since, limit, window_ms, burst, periods, alias_count)
+    checks[i] = { first_key = first_key, policy = policy, cost = tonumber(cost) }
+    first_key = first_key + 1 + policy.alias_count
   end
   return checks
 end
@@ -66,8 +68,8 @@ local now = now_ms()
 local levels = redis.call('MGET', unpack(KEYS))
 local is_stale = false
 local is_allowed = true
-for i, check in ipairs(checks) do
-  check.state = read_level(levels[i], now, check.policy)
+for _, check in ipairs(checks) do
+  check.state = find_level(KEYS, levels, check.first_key, now, check.policy)
   if not check.state.level then -- the Worker sent a quota's periods, but not the current one
     return with_policy({ 'clock', now })
   end
@@ -90,7 +92,7 @@ for _, check in ipairs(checks) do
     state.level = state.level + check.cost * state.unit
   end
   if should_charge or (state.is_outdated and not is_peek) then
-    redis.call(unpack(store_command(check.key, state, ttl_ms_min)))
+    redis.call(unpack(store_command(state, ttl_ms_min)))
   end
   append_all(reply, { decision(state, check.wait_ms) })
 end

@@ -155,7 +155,7 @@ const STEPS: { readonly [Name in StepName]: StepRunner<Name> } = {
   judgeLevels: checkScript<"judgeLevels">(
     defineScript(joinedSource(expectedPolicySource, GCRA_SOURCE), list),
     ({ checks, charges }) => [
-      checks.map(({ level }) => level),
+      checks.flatMap(({ level, aliases }) => [level, ...aliases]),
       [
         ...checks.flatMap((check) => [...encodeRules(check), check.cost]),
         LEVEL_TTL_MS_MIN,
@@ -210,7 +210,7 @@ const STEPS: { readonly [Name in StepName]: StepRunner<Name> } = {
       ),
     ),
     (call) => [
-      [call.operation, call.level],
+      [call.operation, call.level, ...call.aliases],
       [...encodeOperation(call), LEVEL_TTL_MS_MIN, ...encodeRules(call), call.ends, call.units],
     ],
   ),
@@ -327,11 +327,10 @@ const STEPS: { readonly [Name in StepName]: StepRunner<Name> } = {
   },
 };
 
-function encodeRules({ rate, periods, extraTtlMs = 0, others }: LevelRules): RedisArgument[] {
+function encodeRules({ rate, periods, extraTtlMs = 0, aliases }: LevelRules): RedisArgument[] {
   const { revision, since = 0, limit, windowMs, burst } = rate;
-  const numbers = others.map((item) => ` ${item} `).join("");
   const quota = periods ? [extraTtlMs, ...periods].join(" ") : "";
-  return [revision, since, limit, windowMs, burst, quota, numbers];
+  return [revision, since, limit, windowMs, burst, quota, aliases.length];
 }
 
 function encodeOperation({

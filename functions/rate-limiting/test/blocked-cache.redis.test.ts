@@ -60,7 +60,7 @@ describe("a cached rejection", () => {
     expect(await units([narrow, wide], 1)).toBe(1);
     const found = await readPolicy(fixture.request(), narrow);
     if (found === null) throw new Error("no policy");
-    await resetUsage(fixture.request(), [found], "ann");
+    await resetUsage(fixture.request(), found, "ann");
     expect(await units([narrow, wide], 1)).toBe(0);
   });
 });

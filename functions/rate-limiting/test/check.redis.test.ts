@@ -36,7 +36,7 @@ const ask = (policies: readonly string[], key = "ann", cost = 1) =>
 async function usage(policy: string, key = "ann") {
   const found = await readPolicy(fixture.request(), policy);
   if (found === null) throw new Error("no policy");
-  return await readUsage(fixture.request(), [found], key);
+  return await readUsage(fixture.request(), found, key);
 }
 
 describe("a decision", () => {
@@ -180,7 +180,7 @@ describe("a rejected check", () => {
       const found = await readPolicy(fixture.request(), policy);
       if (found === null) throw new Error("no policy");
       await calls.check(policy, "bob", 2);
-      await resetUsage(fixture.request(), [found], "ann");
+      await resetUsage(fixture.request(), found, "ann");
       expect(await usage(policy), algorithm).toMatchObject({ allowed: true, remaining: 2 });
       expect(await calls.concurrentPasses(policy, 3), algorithm).toBe(2);
       expect(await usage(policy, "bob"), algorithm).toMatchObject({ remaining: 0 });
@@ -201,7 +201,7 @@ describe("a reset", () => {
     const found = await readPolicy(fixture.request(), policy);
     if (found === null) throw new Error("no policy");
     await withFault(link, FAULTS["arrives after the second attempt"], () =>
-      resetUsage(fixture.request(), [found], "ann"),
+      resetUsage(fixture.request(), found, "ann"),
     );
     await calls.check(policy, "ann", 2);
     await link.deliverLate();
@@ -214,7 +214,7 @@ describe("a reset", () => {
     if (found === null) throw new Error("no policy");
     await calls.check(policy, "ann", 2);
     link.faults.add({ target: "*", kind: "delay", delayMs: 800 });
-    const reset = () => resetUsage(fixture.request({ deadlineMs: 400 }), [found], "ann");
+    const reset = () => resetUsage(fixture.request({ deadlineMs: 400 }), found, "ann");
     await expect(link.run(reset)).rejects.toMatchObject({ outcome: "unknown" });
     await link.holdLate()();
     expect(await usage(policy)).toMatchObject({ allowed: false });

@@ -27,7 +27,7 @@ async function judged(algorithm: (typeof ALGORITHMS)[number]): Promise<readonly 
   const policy = await readPolicy(fixture.request(), name);
   if (policy === null) throw new Error("there is a policy");
   const spent: number[] = [];
-  for (const call of [check, check, check, () => readUsage(fixture.request(), [policy], "ann")]) {
+  for (const call of [check, check, check, () => readUsage(fixture.request(), policy, "ann")]) {
     spent.push(await countCommands(direct, () => call(name)));
   }
   return spent;
@@ -57,7 +57,7 @@ async function managed(): Promise<Record<string, number>> {
     "two checks as one decision": () => checkByName(fixture.request(), pair),
     reset: async () => {
       const policy = await loadPolicy(fixture.request(), name);
-      if (policy !== null) await resetUsage(fixture.request(), [policy], "ann");
+      if (policy !== null) await resetUsage(fixture.request(), policy, "ann");
     },
     deletion: () => deletePolicy(fixture.request(), name),
   };

@@ -106,7 +106,7 @@ describe("a flood of checks for an exhausted key", () => {
   it("allows a whole burst a second after another isolate's reset", async ({ expect }) => {
     const { exhaust, flood, finish, fixture, policy } = setUp({ windowMs: MONTH_MS }, 100);
     await exhaust();
-    await finish(resetUsage(fixture.newIsolate().request(), [policy], "ann"), 1_000);
+    await finish(resetUsage(fixture.newIsolate().request(), policy, "ann"), 1_000);
     expect((await flood(30, 0)).allowed).toBe(10);
   });
 
@@ -123,7 +123,7 @@ describe("a flood of checks for an exhausted key", () => {
     const slow = start();
     await advance(1_101);
     network.roundTripMs = 10;
-    await finish(resetUsage(fixture.newIsolate().request(), [policy], "ann"), 1_010);
+    await finish(resetUsage(fixture.newIsolate().request(), policy, "ann"), 1_010);
     const results = await finish(Promise.all([slow, start()]));
     expect(results.map(({ result }) => result)).toEqual(["rejected", "allowed"]);
   });
@@ -164,7 +164,7 @@ describe("a flood of checks for an exhausted key", () => {
     const before = start();
     await advance(60);
     network.roundTripMs = 10;
-    await finish(resetUsage(fixture.request(), [policy], "ann"), 10);
+    await finish(resetUsage(fixture.request(), policy, "ann"), 10);
     const results = await finish(Promise.all([before, start()]));
     expect(results.map(({ result }) => result)).toEqual(["rejected", "allowed"]);
   });

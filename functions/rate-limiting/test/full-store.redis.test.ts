@@ -62,7 +62,7 @@ describe("a store that is full", () => {
     await expect(settleUsage(full, settlement, "job-1")).rejects.toMatchObject({
       fault: "refused",
     });
-    expect(await readUsage(fixture.request(), [policy], "ann")).toMatchObject({ remaining: 4 });
+    expect(await readUsage(fixture.request(), policy, "ann")).toMatchObject({ remaining: 4 });
     const settled = { isReplay: false, units: -4, facts: { remaining: 8 } };
     expect(await settleUsage(fixture.request(), settlement, "job-1")).toMatchObject(settled);
   });
@@ -76,8 +76,8 @@ describe("a store that is full", () => {
     if (policy === null) throw new Error("no policy");
     await direct.acl("SETUSER", "default", "-set");
     onTestFinished(async () => void (await direct.acl("SETUSER", "default", "+@all")));
-    await resetUsage(fixture.request(), [policy], "ann");
-    expect(await readUsage(fixture.request(), [policy], "ann")).toMatchObject({ remaining: 10 });
+    await resetUsage(fixture.request(), policy, "ann");
+    expect(await readUsage(fixture.request(), policy, "ann")).toMatchObject({ remaining: 10 });
   });
 
   it("rejects checks and settlements before they begin", async ({ expect }) => {
@@ -110,7 +110,7 @@ describe("a store that is full", () => {
       const policy = await readPolicy(fixture.request(), name);
       expect(policy).toEqual(policies[i]);
       if (!policy) throw new Error("no policy");
-      const usage = await readUsage(fixture.request(), [policy], "ann");
+      const usage = await readUsage(fixture.request(), policy, "ann");
       expect(usage, policy.algorithm).toMatchObject({ remaining: 7 });
     }
   });

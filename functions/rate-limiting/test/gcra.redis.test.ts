@@ -161,12 +161,12 @@ describe("a check", () => {
       ]);
       const found = known.kind === "judged" ? known.results[0]?.policy : undefined;
       if (!found) throw new Error("no policy");
-      const peek = () => readUsage(fixture.request(), [{ ...found, ...definition(2) }], "ann");
+      const peek = () => readUsage(fixture.request(), { ...found, ...definition(2) }, "ann");
       expect(await peek()).toMatchObject({ allowed: true, limit: 2, remaining: 1 });
       expect(await peek()).toMatchObject({ allowed: true, limit: 2, remaining: 1 });
       await calls.check(policy);
       expect(await peek()).toMatchObject({ allowed: false, remaining: 0 });
-      const untouched = await readUsage(fixture.request(), [{ ...found, ...definition(2) }], "bob");
+      const untouched = await readUsage(fixture.request(), { ...found, ...definition(2) }, "bob");
       expect(untouched).toEqual({
         allowed: true,
         limit: 2,

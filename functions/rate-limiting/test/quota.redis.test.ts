@@ -190,12 +190,12 @@ describe("a quota", () => {
       const policy = await newPolicy(quota({ limit: 10 }));
       const found = await readPolicy(isolate().request(), policy);
       if (found === null) throw new Error("no policy");
-      const left = async () => (await readUsage(isolate().request(), [found], "ann")).remaining;
+      const left = async () => (await readUsage(isolate().request(), found, "ann")).remaining;
       await check(policy, 8);
       expect(await settle(policy, -5)).toMatchObject({ units: -5, facts: { remaining: 7 } });
       expect(await settle(policy, 900)).toMatchObject({ units: 17 });
       expect(await check(policy)).toMatchObject({ allowed: false });
-      await resetUsage(isolate().request(), [found], "ann");
+      await resetUsage(isolate().request(), found, "ann");
       expect(await left()).toBe(10);
       await settle(policy, 900);
       expect(await left()).toBe(0);
@@ -263,15 +263,21 @@ describe("the policy of a quota", () => {
 
   describe("with a `resetDay`", () => {
     const useAll = (fixture: Fixture, resetDay?: number) => {
-      const policy = { ...quota({ period: "month" }), name: "plan", revision: 1, resetDay };
+      const policy = {
+        ...quota({ period: "month" }),
+        name: "plan",
+        counter: "plan",
+        revision: 1,
+        resetDay,
+      };
       const request = fixture.request();
       const checks = [{ ...buildLevel(request, policy, "ann"), cost: policy.limit }];
       return evaluateLevels(request.store, checks, { charges: true });
     };
 
-    it("retains usage a month longer in Redis", async ({ expect }) => {
+    it("retains usage a month longer in Redis, even before it is set", async ({ expect }) => {
       const fixture = createFixture(redis);
-      const resetMs = (await useAll(fixture, 1)).verdicts[0]?.resetMs ?? 0;
+      const resetMs = (await useAll(fixture)).verdicts[0]?.resetMs ?? 0;
       const extraMs = (await direct.pttl(fixture.keys.quota("plan", "ann"))) - resetMs;
       expect(Math.round(extraMs / HOUR_MS)).toBe(31 * 24 + 1);
     });

@@ -34,7 +34,7 @@ afterEach(() => {
 async function peek(policy: string, key: string) {
   const found = await readPolicy(fixture.request(), policy);
   if (found === null) throw new Error("no policy");
-  return await readUsage(fixture.request(), [found], key);
+  return await readUsage(fixture.request(), found, key);
 }
 
 describe("the SDK's algorithms", () => {

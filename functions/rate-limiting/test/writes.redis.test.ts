@@ -31,7 +31,7 @@ for (const objects of [undefined, new TestObjects()]) {
             return "applied" as const;
           },
           timesApplied: async () =>
-            LIMIT - (await readUsage(fixture.request(), [policy], key)).remaining,
+            LIMIT - (await readUsage(fixture.request(), policy, key)).remaining,
         };
       };
       const setFull = async (isFull: boolean) => Object.assign(objects ?? {}, { isFull });

@@ -13,7 +13,7 @@ import {
 } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import type { LimiterContext, LimitStore, Timeout } from "../context.ts";
 import type { CheckResult } from "../decision.ts";
-import type { Policy } from "../policy.ts";
+import { isInline, type Policy } from "../policy.ts";
 import { type LimitKeys, limitKeys } from "../redis/keys.ts";
 import { fixedWindowResult, slidingWindowResult, tokenBucketResult } from "./decision.ts";
 
@@ -126,11 +126,11 @@ function counterKey(keys: LimitKeys, policy: Policy, key: string, window: number
 }
 
 /**
- * A bucket's key includes its burst, because a bucket that was created with a larger burst may hold more tokens than
+ * A stored policy's bucket has the burst in its key, because a bucket that was created with a larger burst may hold more tokens than
  * the policy now allows.
  */
 function bucketKey(keys: LimitKeys, policy: Policy, key: string): string {
-  const id = keys.counterId(policy.isPerCall ? key : `${policy.burst} ${key}`);
+  const id = keys.counterId(isInline(policy) ? key : `${policy.burst} ${key}`);
   return `${counterPrefix(keys, policy)}:${id}`;
 }
 
@@ -138,8 +138,8 @@ function bucketKey(keys: LimitKeys, policy: Policy, key: string): string {
  * Returns the offset that is subtracted from a bucket's tokens when they are stored. If the burst can change from call
  * to call, the tokens are stored relative to it.
  */
-export function bucketBase({ isPerCall, burst }: Policy): number {
-  return isPerCall ? burst : 0;
+export function bucketBase(policy: Policy): number {
+  return isInline(policy) ? policy.burst : 0;
 }
 
 /**

@@ -58,7 +58,10 @@ describe("npm run deploy", () => {
   it("uploads without Redis and Postgres, and lists what will not work", async ({ expect }) => {
     const { code, output, calls } = await deploy({
       secretList: secretListCommand(["API_KEYS"]),
-      argv: ["--secrets-file", secretsFile("DATABASE_URL=\nLOCK_STORE=durable-objects")],
+      argv: [
+        "--secrets-file",
+        secretsFile("DATABASE_URL=\nLOCK_STORE=durable-objects\nRATE_LIMIT_STORE=durable-objects"),
+      ],
     });
     expect(output).toContain("only distributed-lock, rate-limiting and bloom-sstable work");
     expect(output).toContain("DATABASE_URL is not set");
@@ -108,7 +111,7 @@ describe("npm run deploy", () => {
       secretList: 'echo "Worker \\"edge-kv-patterns\\" not found." >&2; exit 1',
     });
     expect(fresh.output).toContain("is not deployed yet");
-    expect(fresh.output).toContain("Not deployed: 1 problem to fix.");
+    expect(fresh.output).toContain("Not deployed: 2 problems to fix.");
     const stranger = await deploy({ secretList: 'echo "You are not authenticated" >&2; exit 1' });
     expect(stranger.output).toContain("You are not authenticated");
     expect(stranger.output).toContain("npx wrangler login");

@@ -22,13 +22,18 @@ const known = (
 ): KnownValues =>
   Object.fromEntries(Object.entries(values).map(([name, value]) => [name, { value, source }]));
 
+const LIMIT_STORE = known({ RATE_LIMIT_STORE: "durable-objects" }, "wrangler.toml");
+
 const malformedKeys = (sentence: string): SettingError => ({
   kind: "malformed",
   name: "API_KEYS",
   sentence,
 });
 const problems = (change: Partial<Deployment>, faults: readonly SettingError[] = []) =>
-  deploymentProblems({ ...COMPLETE, ...change }, () => faults);
+  deploymentProblems(
+    { ...COMPLETE, ...change, known: { ...LIMIT_STORE, ...(change.known ?? COMPLETE.known) } },
+    () => faults,
+  );
 
 const nodes = (...roles: readonly string[]) =>
   JSON.stringify(
@@ -36,6 +41,19 @@ const nodes = (...roles: readonly string[]) =>
   );
 
 describe("the preflight checks", () => {
+  it("want a store for rate limits that is named, and exists", ({ expect }) => {
+    const withStore = (RATE_LIMIT_STORE: string, secrets: string[]) =>
+      problems({ secrets, known: known({ RATE_LIMIT_STORE }, "wrangler.toml") }).map(
+        ({ fix }) => fix,
+      );
+    expect(withStore("", SECRETS)).toEqual([expect.stringMatching(/"redis" .*"durable-objects"/)]);
+    expect(withStore("redis", ["API_KEYS"])).toEqual([
+      expect.stringContaining('= "durable-objects"'),
+    ]);
+    expect(withStore("durable-objects", SECRETS)).toEqual([]);
+    expect(withStore("", ["API_KEYS"])).toEqual([]);
+  });
+
   it("find nothing when everything is set", ({ expect }) => {
     expect(problems({})).toEqual([]);
     expect(

@@ -50,6 +50,7 @@ export function deploymentProblems(
   return [
     ...missingSecrets(deployment),
     ...missingBindings(deployment),
+    ...limitStoreProblems(deployment),
     ...malformedValues(deployment, findConfigErrors),
     ...localAddressProblems(deployment),
     ...localSecretProblems(deployment),
@@ -202,6 +203,20 @@ function missingBindings({ env, bindings }: Deployment): readonly Problem[] {
       what: `[env.${env}] in wrangler.toml has no binding ${name}`,
       fix: `add the binding to [env.${env}], too: an environment does not inherit top-level bindings`,
     }));
+}
+
+/** The service always has `LimitCounter`, so with Redis it must choose. */
+function limitStoreProblems(deployment: Deployment): readonly Problem[] {
+  if (deployment.secrets === null) return [];
+  const place = `under [${deployment.env === null ? "" : `env.${deployment.env}.`}vars] in wrangler.toml`;
+  if (hasRedis(deployment)) {
+    if (isSet(deployment, "RATE_LIMIT_STORE")) return [];
+    const fix = `${place}, set it to "redis" if rate limits were counted in Redis so far, or else to "durable-objects"`;
+    return [{ what: "RATE_LIMIT_STORE is not set", fix }];
+  }
+  if (deployment.known["RATE_LIMIT_STORE"]?.value !== "redis") return [];
+  const fix = `set the Redis secrets or, ${place}, set RATE_LIMIT_STORE = "durable-objects"`;
+  return [{ what: "RATE_LIMIT_STORE is redis, but Redis is not configured", fix }];
 }
 
 function malformedValues(

@@ -98,13 +98,13 @@ describe("the variables of dev", () => {
 
   it.for([
     [{}, "durable-objects"],
-    [{ "a.ts": 'import { Redis } from "@upstash/redis";' }, undefined],
-    [{ ".dev.vars": "UPSTASH_REDIS_REST_URL=https://redis.example" }, undefined],
+    [{ "a.ts": 'import { Redis } from "@upstash/redis";' }, "redis"],
+    [{ ".dev.vars": "UPSTASH_REDIS_REST_URL=https://redis.example" }, "redis"],
     [{ "wrangler.toml": "" }, undefined],
   ] as const)(
     "leave the rate limits of another state folder where a Worker with %j had them",
     async ([files, store], { expect }) => {
-      const { open } = projectWith({
+      const { open, logged } = projectWith({
         "wrangler.toml": 'migrations = [{ tag = "1", new_sqlite_classes = ["LimitCounter"] }]',
         [`state/v3/do/app-LimitCounter/${"a".repeat(64)}.sqlite`]: "",
         ...files,
@@ -112,6 +112,7 @@ describe("the variables of dev", () => {
       const { variables, close } = await open(["redis"]);
       await close();
       expect(variables["RATE_LIMIT_STORE"]).toBe(store);
+      expect(logged.some((line) => line.startsWith("RATE_LIMIT_STORE is not set"))).toBe(!!store);
     },
   );
 

@@ -111,7 +111,10 @@ export class Deployment {
     this.#release = { ...this.#release, ...release };
     const { code, hasBucket, jobs } = this.#release;
     const shared = {
-      bindings: toBindings(this.#settings),
+      bindings: toBindings({
+        ...("UPSTASH_REDIS_REST_URL" in this.#settings && { RATE_LIMIT_STORE: "redis" }),
+        ...this.#settings,
+      }),
       r2Buckets: hasBucket ? ["SSTABLES"] : [],
     };
     const workers: V4WorkerOptions[] = [

@@ -44,6 +44,7 @@ export async function setup(project: TestProject): Promise<() => Promise<void>> 
   project.provide("apiKey", API_KEY);
   project.provide("workerBindings", {
     INSTANCE: "test",
+    RATE_LIMIT_STORE: "redis",
     UPSTASH_REDIS_REST_URL: redis.url,
     UPSTASH_REDIS_REST_TOKEN: redis.token,
     DATABASE_URL: postgres.databaseUrl,

@@ -15,6 +15,10 @@ function optionalFields(algorithm: unknown): string[] {
 /** @throws TypeError if a field resembles an optional one of its algorithm which the policy does not set. */
 export function rejectMisspelledFields(policy: { readonly name: string }): void {
   const values = asRecord(policy);
+  if (values["logOnly"])
+    throw new TypeError(
+      `The policy "${policy.name}" has no setting logOnly. Give it its own middleware: rateLimit({ policies, logOnly: true }).`,
+    );
   for (const [field, value] of Object.entries(values)) {
     // A plan may well include a number of `revisions`.
     if (value === undefined || field === "revisions") continue;

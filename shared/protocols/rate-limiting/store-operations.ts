@@ -126,8 +126,8 @@ export interface LevelRules extends Keyed {
   readonly periods: readonly number[] | null;
   /** How much longer than usual a quota's level is retained. */
   readonly extraTtlMs?: number;
-  /** `<limit> <windowMs> <burst>` of other policies with this name. */
-  readonly others: readonly string[];
+  /** Only for inline policies: other names under which the level may be stored. See `find_level` in gcra-state.lua. */
+  readonly aliases: readonly string[];
 }
 
 /** A reservation. Its units count as used and do not drain until it is settled or expires. */

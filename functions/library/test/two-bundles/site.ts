@@ -13,7 +13,7 @@ const limited = (name: string, limit: number) =>
   rateLimit({ policies: [{ name, algorithm: "fixed-window", limit, windowMs: 86_400_000 }] });
 
 export const pages = new Hono()
-  .get("/api", limited("api", 1), (c) => c.text("served"))
+  .get("/api", limited("api", 2), (c) => c.text("served"))
   .get("/nested", limited("nested", 5), (c) => c.text("served"))
   .get("/account", session(), (c) => c.text(c.get("session").userId))
   .get("/sign-in", async (c) => {

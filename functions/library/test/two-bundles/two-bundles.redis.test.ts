@@ -148,17 +148,18 @@ describe("two copies of the package in one isolate", () => {
     expect(worker.logged("a shared warning")).toBe(1);
   });
 
-  it("keep apart two limits with one name and different numbers", async ({ expect }) => {
+  it("share the count of a policy", async ({ expect }) => {
     const statuses = [];
-    for (const path of ["/api", "/site/api", "/api", "/site/api", "/api"]) {
+    for (const path of ["/api", "/site/api", "/api", "/site/api"]) {
       statuses.push((await worker.get(path)).status);
     }
-    expect(statuses).toEqual([200, 200, 200, 429, 429]);
+    expect(statuses).toEqual([200, 200, 429, 429]);
   });
 
-  it("list a policy only once if both apply it", async ({ expect }) => {
+  it("charge and list a policy only once if both apply it", async ({ expect }) => {
     const { headers } = await worker.get("/site/nested");
     expect(headers.get("RateLimit-Policy")?.match(/"nested"/g)).toHaveLength(1);
+    expect(headers.get("RateLimit")).toContain("r=4");
   });
 
   it("sign in through one, behind the session middleware of the other", async ({ expect }) => {

@@ -84,7 +84,7 @@ describe("the middleware", () => {
     "lists a policy once, even if a limiter behind it has one of that name",
     async ({ expect }) => {
       const limit = (limit: number) =>
-        rateLimit({ access: () => fixture.request(), policies: [policy({ limit })] });
+        rateLimit({ access: () => fixture.request(), policies: () => [policy({ limit })] });
       const app = new Hono().get("/", limit(5), limit(2), (c) => c.text("served"));
       const { headers } = await app.request("/");
       expect(headers.get("RateLimit-Policy")).toBe('"api";q=2;w=3600');

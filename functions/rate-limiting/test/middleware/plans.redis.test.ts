@@ -101,10 +101,10 @@ describe("policies that a function chooses", () => {
     expect(await passes(HOURLY)).toBe(1);
   });
 
-  itOnBothStores("share no count with a list that has the same name", async ({ expect }) => {
+  itOnBothStores("share their count with a list that has the same name", async ({ expect }) => {
     const { app, passes } = service();
     expect(await passes(HOURLY)).toBe(2);
-    expect((await app.request("/list")).headers.get("RateLimit")).toContain("r=1");
+    expect((await app.request("/list")).status).toBe(429);
   });
 
   it("take one round trip, and none for a cached rejection", async ({ expect }) => {

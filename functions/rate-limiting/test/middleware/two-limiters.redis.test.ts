@@ -45,47 +45,30 @@ async function deployed(...limiters: readonly Numbers[]) {
   };
 }
 
-describe("two limiters with one name", () => {
-  itOnBothStores(
-    "count separately if their numbers differ, in any order of requests",
-    async ({ expect }) => {
-      const call = await deployed(API, SIGN_IN, API);
-      expect(await call(0)).toEqual([200, 3]);
-      expect(await call(0)).toEqual([200, 2]);
-      expect(await call(1)).toEqual([200, 1]);
-      expect(await call(2)).toEqual([200, 1]);
-      const other = await deployed(API, SIGN_IN, API);
-      expect(await other(1)).toEqual([200, 0]);
-      expect(await other(1)).toEqual([429, 0]);
-      expect(await other(0)).toEqual([200, 0]);
-      expect(warn).toHaveBeenCalledWith(expect.stringContaining('called "api"'));
-      expect(warn).toHaveBeenCalledTimes(2);
+describe("two lists with one name", () => {
+  it.for(["gcra", "fixed-window", "token-bucket"] as const)(
+    "throw if the numbers of a %s differ",
+    async (algorithm, { expect }) => {
+      const day = { algorithm, windowMs: 24 * HOUR_MS };
+      await expect(deployed({ ...day, limit: 3 }, { ...day, limit: 2 })).rejects.toThrow(
+        'called "api"',
+      );
     },
   );
 
-  itOnBothStores("count separately with every algorithm", async ({ expect }) => {
-    for (const algorithm of ["fixed-window", "sliding-window", "token-bucket"] as const) {
-      fixture = createFixture(redis);
-      const day = { algorithm, windowMs: 24 * HOUR_MS };
-      const call = await deployed({ ...day, limit: 3 }, { ...day, limit: 2 });
-      expect([await call(0), await call(0), await call(1)], algorithm).toEqual([
-        [200, 2],
-        [200, 1],
-        [200, 1],
-      ]);
-    }
+  it("may follow each other, as when a dev server reloads a module", async ({ expect }) => {
+    await deployed(API);
+    const { rateLimit } = await import("../../middleware.ts");
+    const policies = [{ name: "api", algorithm: "gcra", ...SIGN_IN } as const];
+    expect(() => rateLimit({ policies })).not.toThrow();
   });
 
-  it("give the first limiter the counts of an earlier version", async ({ expect }) => {
-    const used = 3 * API.windowMs;
-    const text = `${used} ${Date.now()} 1 ${API.limit} ${API.windowMs} ${API.burst} 0`;
-    const { instance, tenant } = fixture.request().space;
-    const key = `${instance}:rate-limiting:-:${tenant}:inline-level:api:user%3Aann`;
-    await fixture.inspect().command(["SET", key, text, "PX", HOUR_MS]);
-    const call = await deployed(API, SIGN_IN);
-    expect(await call(1)).toEqual([200, 1]);
-    expect(await call(0)).toEqual([200, 0]);
-    expect(await call(0)).toEqual([429, 0]);
+  itOnBothStores("share their count on different routes", async ({ expect }) => {
+    const call = await deployed(API, { ...API, onError: "closed" });
+    expect([await call(0), await call(1)]).toEqual([
+      [200, 3],
+      [200, 2],
+    ]);
   });
 });
 
@@ -114,92 +97,78 @@ describe("two limiters in front of one route", () => {
     return [await send(), await send(), await send()];
   }
 
-  it.for<[string, Options, number[]]>([
-    ["a list", {}, [200, 200, 429]],
-    ["a function", { policies: () => [policy] }, [200, 200, 429]],
-    ["a limit that the first uses up", { cost: () => 4 }, [429, 429, 429]],
-  ])("both count, and warn once, with %s", async ([, options, expected], { expect }) => {
+  const cost = (units: number) => ({ cost: () => units });
+  const otherTenant = () => ({
+    ...fixture.request(),
+    space: { ...fixture.request().space, tenant: "other" },
+  });
+  const otherDatabase = () => ({ ...fixture.request(), databaseUrl: "https://other.example" });
+
+  it.for<[string, Options, Options, number[]]>([
+    ["two lists", cost(2), cost(2), [200, 200, 429]],
+    ["a list and a function", cost(2), { ...cost(2), policies: () => [policy] }, [200, 200, 429]],
+    ["a limit that the first uses up", cost(4), cost(4), [200, 429, 429]],
+    ["a higher cost behind", {}, cost(2), [200, 200, 429]],
+    ["a higher cost in front", cost(2), {}, [200, 200, 429]],
+    ["a lower limit behind", {}, { policies: () => [{ ...policy, burst: 1 }] }, [200, 429, 429]],
+  ])("charge a request once, with %s", async ([, first, second, expected], { expect }) => {
     const create = await newIsolate();
-    expect(await statuses(routers(create(options), create(options)))).toEqual(expected);
-    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('request against "api"'));
+    expect(await statuses(routers(create(first), create(second)))).toEqual(expected);
+    expect(warn).not.toHaveBeenCalled();
   });
 
-  it("warn across an inner app", async ({ expect }) => {
+  it("charge it once across an inner app", async ({ expect }) => {
     const create = await newIsolate();
     const inner = router(create(), "/drivers");
-    await statuses(new Hono().use(create()).all("*", (c) => inner.fetch(c.req.raw)));
-    expect(warn).toHaveBeenCalledOnce();
+    const app = new Hono().use(create()).all("*", (c) => inner.fetch(c.req.raw));
+    expect(await statuses(app)).toEqual([200, 200, 200]);
   });
 
-  it.for<[string, Options | null]>([
-    ["the same middleware", null],
+  it("settle that one charge", async ({ expect }) => {
+    const create = await newIsolate();
+    const [first, second] = [create(cost(4)), create(cost(4))];
+    const app = new Hono().get("/drivers", first, second, async (c) => {
+      await second.settle(c, 0);
+      await first.settle(c, 0);
+      return c.text("served");
+    });
+    expect(await statuses(app)).toEqual([200, 200, 200]);
+  });
+
+  it.for<[string, Options]>([
     ["another name", { policies: [{ ...policy, name: "other" }] }],
     ["another caller", { user: () => "team" }],
-    [
-      "another tenant",
-      {
-        access: () => ({
-          ...fixture.request(),
-          space: { ...fixture.request().space, tenant: "other" },
-        }),
-      },
-    ],
-    ["a function's counter", { policies: () => [policy] }],
-    ["no cost", { cost: () => 0 }],
-  ])("do not warn if the second has %s", async ([, options], { expect }) => {
+    ["another tenant", { access: otherTenant }],
+  ])("both count if the second has %s", async ([, options], { expect }) => {
     const create = await newIsolate();
-    const first = create();
-    expect(await statuses(routers(first, options ? create(options) : first))).toEqual([
-      200, 200, 200,
+    const app = routers(create(), create({ ...options, ...cost(2) }));
+    expect(await statuses(app)).toEqual([200, 200, 429]);
+  });
+
+  it("both count if the second names another database", async ({ expect }) => {
+    const create = await newIsolate();
+    expect(await statuses(routers(create(), create({ access: otherDatabase })))).toEqual([
+      200, 200, 429,
     ]);
-    expect(warn).not.toHaveBeenCalled();
   });
 });
 
 describe("a limiter that changes with a deployment", () => {
   itOnBothStores("keeps what callers have used", async ({ expect }) => {
-    const first = await deployed({ ...API, burst: 10 }, SIGN_IN);
+    const first = await deployed({ ...API, burst: 10 });
     for (let n = 0; n < 3; n += 1) await first(0);
-    const second = await deployed(API, SIGN_IN);
+    const second = await deployed(API);
     expect(await second(0)).toEqual([200, 0]);
     expect(await second(0)).toEqual([429, 0]);
   });
 
   itOnBothStores(
-    "starts from zero when it replaces another limiter as the first",
+    "applies the limit in the code after a rollback, whatever the revision",
     async ({ expect }) => {
-      const alone = await deployed(API);
-      for (let n = 0; n < 4; n += 1) await alone(0);
-      expect(await alone(0)).toEqual([429, 0]);
-      const both = await deployed(SIGN_IN, API);
-      expect(await both(0)).toEqual([200, 1]);
-      expect(await both(0)).toEqual([200, 0]);
-      expect(await both(0)).toEqual([429, 0]);
-      expect(await both(1)).toEqual([200, 3]);
+      const newer = await deployed({ limit: 100, windowMs: HOUR_MS, revision: 2 });
+      await newer(0);
+      const rolledBack = await deployed({ limit: 1, windowMs: HOUR_MS });
+      expect(await rolledBack(0)).toEqual([429, 0]);
     },
   );
-
-  itOnBothStores("applies the higher revision while both versions run", async ({ expect }) => {
-    const old = await deployed({ limit: 10, windowMs: HOUR_MS });
-    const fresh = await deployed({ limit: 1, windowMs: HOUR_MS, revision: 2 });
-    expect((await old(0))[0]).toBe(200);
-    expect((await fresh(0))[0]).toBe(429);
-    expect((await old(0))[0]).toBe(429);
-  });
-
-  itOnBothStores("logs once that the newer limit outlasts a rollback", async ({ expect }) => {
-    const newer = await deployed({ limit: 100, windowMs: HOUR_MS, revision: 2 });
-    await newer(0);
-    expect(warn).not.toHaveBeenCalled();
-    const rolledBack = await deployed({ limit: 1, windowMs: HOUR_MS });
-    expect([await rolledBack(0), await rolledBack(0)]).toEqual([
-      [200, 98],
-      [200, 97],
-    ]);
-    expect(warn).toHaveBeenCalledExactlyOnceWith(
-      expect.stringMatching(
-        /"api" \(tenant "test"\) has revision 1 .* limit of 100\..* with revision 3\./,
-      ),
-    );
-  });
 });

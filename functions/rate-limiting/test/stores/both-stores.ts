@@ -53,7 +53,7 @@ export class TestObjects {
     const runIn =
       (name: string): RunStep =>
       async (step, call) => {
-        const rows = new Rows(this.#sqlOf(name), Date.now());
+        const rows = new Rows(this.sqlOf(name), Date.now());
         const nowMs = (way.storeClock ?? Date.now)();
         const reply = STEPS[step]({ rows, nowMs }, structuredClone(call));
         if (this.isFull) throw new Error("Exceeded allowed rows in Durable Objects free tier.");
@@ -78,7 +78,14 @@ export class TestObjects {
     return { LIMIT_COUNTER: { getByName } };
   }
 
-  #sqlOf(name: string): MemorySql {
+  /** The names of all stored levels, counters and buckets. */
+  entryNames(): string[] {
+    return [...this.#storage.values()]
+      .flatMap((sql) => new Rows(sql, Date.now()).keysAfter("", Number.MAX_SAFE_INTEGER))
+      .flatMap(([, row]) => row.entries.map(([name]) => name));
+  }
+
+  sqlOf(name: string): MemorySql {
     const known = this.#storage.get(name);
     if (known !== undefined) return known;
     const sql = memorySql();

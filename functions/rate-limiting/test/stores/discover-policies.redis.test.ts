@@ -16,8 +16,7 @@ const LISTED = {
   limit: 3,
   windowMs: MONTH_MS,
 } as const;
-/** It has the same name, so its counters are named after its limits. */
-const SECOND = { ...LISTED, limit: 4 } as const;
+const SECOND = { ...LISTED, name: "found-used", limit: 4 } as const;
 const FREE = {
   name: "found-api",
   algorithm: "gcra",

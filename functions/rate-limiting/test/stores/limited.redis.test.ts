@@ -35,7 +35,7 @@ async function pagesOf(fixture: Fixture, policy: Policy): Promise<(readonly Limi
   for (let place: ScanPosition | null = parseCursor(""); place !== null; ) {
     const { items, next } = await listLimited(
       fixture.request({ deadlineMs: 50_000 }),
-      [policy],
+      policy,
       place,
     );
     pages.push(items);
@@ -101,7 +101,7 @@ describe("the list of limited keys", () => {
       await evaluateLevels(access.store, checks, { charges: true });
     }
     const firstPage = () =>
-      listLimited(fixture.request({ deadlineMs: 50_000 }), [policy], parseCursor(""));
+      listLimited(fixture.request({ deadlineMs: 50_000 }), policy, parseCursor(""));
     await firstPage();
     expect(await roundTrips(redis, firstPage)).toBe(30);
     expect(keysIn(await pagesOf(fixture, policy))).toHaveLength(20);

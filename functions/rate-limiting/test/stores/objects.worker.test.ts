@@ -153,7 +153,7 @@ describe("the store of a deployment", () => {
 
   it.for([
     [{}, "durable-object"],
-    [redis, "redis"],
+    [{ ...redis, RATE_LIMIT_STORE: "redis" }, "redis"],
     [{ ...redis, RATE_LIMIT_STORE: "durable-objects" }, "durable-object"],
   ] as const)("is chosen by its settings (%#)", async ([settings, dependency], { expect }) => {
     const bindings = { ...newEnv(), ...settings };
@@ -167,9 +167,12 @@ describe("the store of a deployment", () => {
   });
 
   it.for([
-    [{ UPSTASH_REDIS_REST_URL: url }, "UPSTASH_REDIS_REST_TOKEN is not set"],
-    [{ UPSTASH_REDIS_REST_TOKEN: token }, "UPSTASH_REDIS_REST_URL is not set"],
-    [{ REDIS_NODES: "[]" }, "UPSTASH_REDIS_REST_URL is not set"],
+    [
+      { UPSTASH_REDIS_REST_URL: url, RATE_LIMIT_STORE: "redis" },
+      "UPSTASH_REDIS_REST_TOKEN is not set",
+    ],
+    [{ UPSTASH_REDIS_REST_TOKEN: token }, "set RATE_LIMIT_STORE"],
+    [{ REDIS_NODES: "[]" }, "set RATE_LIMIT_STORE"],
     [{ RATE_LIMIT_STORE: "redis" }, "UPSTASH_REDIS_REST_URL is not set"],
     [{ ...redis, RATE_LIMIT_STORE: "objects" }, "it must be redis or durable-objects"],
     [{ INSTANCE: "a b" }, "INSTANCE is malformed"],

@@ -22,7 +22,7 @@ import { evaluateWindow, windowPort } from "../../windows/windows.ts";
 import { createFixture, definitionOf } from "../fixture.ts";
 import { TestObjects } from "./both-stores.ts";
 
-const SEEDS = 6;
+const SEEDS = 12;
 const STEPS = 400;
 /** Entries expire by the clock of the machine, so no window is shorter than a test. */
 const HOUR_MS = 3_600_000;
@@ -34,6 +34,7 @@ type Call = (access: LimiterContext) => Promise<unknown>;
 
 function createWorkload(seed: number) {
   const random = seededRandom(seed);
+  const isInline = seed >= SEEDS / 2;
   const upTo = (n: number) => Math.floor(random() * n);
   const pick = <Item>(items: readonly Item[]) => items[upTo(items.length)] as Item;
   const definition = (algorithm: PolicyDefinition["algorithm"]): PolicyDefinition => {
@@ -53,7 +54,8 @@ function createWorkload(seed: number) {
     name: algorithm,
     revision: 2 + Math.floor(step / 40) - (step < 320 ? pick([0, 0, 0, 1]) : 0),
     ...(step >= 320 && { since: 10 }),
-    others: new Set(upTo(30) === 0 ? [`7 ${HOUR_MS} 5`] : []),
+    // With only some of the names, as in an earlier release, a key gets several levels.
+    levelNames: isInline ? pick([["a"], ["b"], ["a", "b", "c"], ["c", "b", "a"]]) : undefined,
   });
   const reserved: Omit<Settlement, "units">[] = [];
   const ofCounts = (step: number): Call => {
@@ -79,8 +81,8 @@ function createWorkload(seed: number) {
       return evaluateLevels(access.store, asked, { charges });
     };
     const settle: Call = (access) => settleUsage(access, settlement, idempotencyKey);
-    const peek: Call = (access) => readUsage(access, [policy], key);
-    const reset: Call = (access) => resetUsage(access, [policy], key);
+    const peek: Call = (access) => readUsage(access, policy, key);
+    const reset: Call = (access) => resetUsage(access, policy, key);
     return upTo(40) === 0 ? reset : pick([check, check, check, check, settle, peek]);
   };
   const ofPolicies = (): Call => {

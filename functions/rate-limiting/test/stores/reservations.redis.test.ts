@@ -42,7 +42,7 @@ async function budgetOf(definition: PolicyDefinition, { isOneIsolate = false } =
   return {
     time,
     check: (cost: number) => createCalls(isolate()).check(name, "ann", cost),
-    left: async () => (await readUsage(request(), [policy], "ann")).remaining,
+    left: async () => (await readUsage(request(), policy, "ann")).remaining,
     async reserve(reservation: string, cost: number, ttlMs = MINUTE_MS) {
       const hold = { id: toHoldId(reservation), ttlMs };
       const decision = await checkByName(request(), [{ policy: name, key: "ann", cost }], hold);

@@ -1,6 +1,6 @@
 /**
  * @module
- * A Worker whose limiters all share one name. Two are created at start-up, and two for each request.
+ * A Worker that has one policy twice: in a limiter that is created at start-up, and in one for each request.
  */
 import { rateLimit } from "edge-kv-patterns/rate-limiting";
 import { Hono } from "hono";
@@ -12,9 +12,7 @@ const limit = (name: string, limit: number, windowMs: number) =>
 
 const app = new Hono()
   .use("/api", limit("api", 3, HOUR_MS))
-  .use("/sign-in", limit("api", 2, 24 * HOUR_MS))
-  .use("/late/api", (c, next) => limit("late", 3, HOUR_MS)(c, next))
-  .use("/late/sign-in", (c, next) => limit("late", 2, 24 * HOUR_MS)(c, next))
+  .use("/late", (c, next) => limit("api", 3, HOUR_MS)(c, next))
   .get("/socket", limit("sockets", 10, HOUR_MS), () => {
     const { 0: client, 1: server } = new WebSocketPair();
     server.accept();

@@ -69,6 +69,7 @@ const ofQuota: LeftOut<InlineQuota> = {
 const ofLimiter: Omit<LeftOut<RateLimitOptions<Env>>, "apiKey" | "user" | "address" | "cost"> = {
   access: none,
   onLimited: none,
+  logOnly: none,
   timeoutMs: none,
 };
 const ofSession: LeftOut<SessionOptions<{ Variables: SessionVariables }>> = {

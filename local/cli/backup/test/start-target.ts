@@ -36,7 +36,12 @@ export async function startTarget(
   const apiKey = { id: "ops", sha256: hash("sha256", OPERATOR_KEY), tenant: "main", scopes };
   const worker = {
     ...moduleWorker(await bundleSource(SOURCES[kind], { dir: ROOT })),
-    bindings: { ...secrets, API_KEYS: JSON.stringify([apiKey]), INSTANCE: randomUUID() },
+    bindings: {
+      ...("UPSTASH_REDIS_REST_URL" in secrets && { RATE_LIMIT_STORE: "redis" }),
+      ...secrets,
+      API_KEYS: JSON.stringify([apiKey]),
+      INSTANCE: randomUUID(),
+    },
     durableObjects: {
       LIMIT_COUNTER: { className: "LimitCounter", useSQLite: true },
       METRICS_HUB: { className: "MetricsHub", useSQLite: true },

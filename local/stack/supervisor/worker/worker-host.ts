@@ -92,14 +92,13 @@ function miniflareOptions(host: WorkerHostConfig) {
   const options = JSON.parse(
     readFileSync(join(bundleDir, "options.json"), "utf8"),
   ) as BundleOptions;
-  // Redis is already the rate limiter's default store when it is configured. Setting it explicitly silences a warning
-  // meant for deployments that have just added Redis.
-  const defaults = host.bindings["UPSTASH_REDIS_REST_URL"] ? { RATE_LIMIT_STORE: "redis" } : {};
+  // The configuration counts rate limits in Redis, which a test's Worker may lack.
+  const limitStore = host.bindings["UPSTASH_REDIS_REST_URL"] ? {} : { RATE_LIMIT_STORE: "" };
   const worker = {
     ...options,
     name: WORKER_NAME,
     modules: bundleModules(bundleDir),
-    bindings: { ...defaults, ...options.bindings, ...host.bindings },
+    bindings: { ...options.bindings, ...limitStore, ...host.bindings },
     serviceBindings: {
       ...NETWORK_BINDING,
       ...(consoleDir === undefined ? {} : { ASSETS: CONSOLE_NAME }),

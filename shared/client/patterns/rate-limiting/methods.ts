@@ -28,9 +28,7 @@ import { LIMITER_SIGNATURES, limitOptions, RATE_LIMIT_SIGNATURES } from "./signa
 export interface RateLimitingApi {
   /**
    * Returns a limiter whose policy is sent with each call, so nothing is stored first. It takes the middleware's policy
-   * object. Policies with the same `name` share their counts, so a customer's usage survives a change of plan.
-   *
-   * `usage`, `limited` and `reset` also cover what the middleware has counted under this policy.
+   * object. Policies with the same `name` share their counts, also with the middleware, so a customer's usage survives a change of plan.
    *
    * With `onError: "open"`, the default deadline of `check`, `reserve` and `settle` is 1 s plus about three round
    * trips. A settlement that fails then logs a warning and returns `settled: 0` instead of throwing.
@@ -45,7 +43,8 @@ export interface RateLimitingApi {
   limiter(policy: LimiterPolicy, options?: LimitOptions): Limiter;
   /**
    * Returns the rate limit of a stored policy, which operators can change without a deployment. With a `definition`, the policy
-   * is created on first use, and replaced when `revision` is higher than the stored one.
+   * is created on first use, and replaced when `revision` is higher than the stored one. Other settings with the same
+   * revision throw `same_revision`.
    *
    * A stored policy cannot change its algorithm, a quota's period or time zone, the window of any algorithm but `gcra`, or the
    * burst of a `token-bucket`: that throws `policy_differs`. While the store is unavailable, an isolate uses the policy that it
@@ -109,10 +108,7 @@ export interface RateLimit<Key = string, ListedKey = string> {
    * for await (const { key, retryAfterMs } of api.limited()) console.log(key, retryAfterMs);
    */
   limited(options?: PageOptions): Pages<LimitedPage<ListedKey>, LimitedKey<ListedKey>>;
-  /**
-   * Gives a key its full allowance back. Other isolates may go on rejecting it for up to a second. If two middleware lists use
-   * this policy's name, it can clear both.
-   */
+  /** Gives a key its full allowance back. Other isolates may go on rejecting it for up to a second. */
   reset(key: Key, options?: CallOptions): Promise<void>;
 }
 
@@ -132,7 +128,7 @@ export type LimiterKey =
 export type LimiterPolicy = (RateRule | QuotaRule) & {
   /** 1 to 128 characters of `A-Z a-z 0-9 . _ ~ : @ -`. */
   readonly name: string;
-  /** Not needed. It is accepted because the middleware's policies can have one. */
+  /** Has no effect, because the policy of each call applies. Only `kv.rateLimit` needs a revision. */
   readonly revision?: number | undefined;
 };
 
