@@ -1,5 +1,6 @@
 /** Adds guides and recipes to a project from `init`, as `docs/getting-started.md` describes. */
 import { execFile } from "node:child_process";
+import { hash } from "node:crypto";
 import { cpSync, globSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
@@ -123,6 +124,72 @@ describe("two recipes that each have a topic", () => {
   });
 });
 
+it("sells credits to the holders of API keys", async () => {
+  const { dir, init, write, edit, typeFaults } = project("metered");
+  await init();
+  await init("--apply", "--with", "bloom-sstable,line-streams,rate-limiting");
+  const worker = (recipe: string) => parseExamples(readPage(`recipes/${recipe}.md`))[0]?.code;
+  write(
+    "src/own.ts",
+    `export const signedInCustomer = async (c: import("hono").Context) => c.req.header("User");
+    export const verifyPayment = async (_: Request) => ({ id: "pay-1", customerId: "acme", credits: 150 });
+    export async function* askModel(..._: unknown[]) { yield { text: "Hello", costSoFar: 30 }; }
+    export const emailLowBalance = async (warning: { customerId: string }) => console.log("Warning " + warning.customerId);`,
+  );
+  write("src/api-keys.ts", `import { signedInCustomer } from "./own";\n${worker("api-keys")}`);
+  const imports = `import { authenticate } from "./api-keys";
+    import { askModel, emailLowBalance, verifyPayment } from "./own";\n`;
+  const credits = imports + worker("prepaid-credits");
+  write("src/credits.ts", applyDiff(credits, DIFFS["src/job-status.ts"]));
+  edit("src/index.ts", (text) => {
+    const routes = '$&\napp.route("/", apiKeys);\napp.route("/", credits);';
+    const mounted = text.replace('app.route("/", tooling);', routes);
+    return `import apiKeys from "./api-keys";\nimport credits from "./credits";\n${mounted}`;
+  });
+  edit("src/line-streams.ts", (text) => {
+    const combined = text.replace("= consumers({", "= consumers<Env>({ ...handlers,");
+    return `import { handlers } from "./credits";\n${combined}`;
+  });
+  expect(await typeFaults()).toBe("");
+
+  const { call, output } = await runDev(dir, ["--", "--inspector-port", "0"]);
+  const [acme, eve] = [{ User: "acme" }, { User: "eve" }];
+  const issue = (query = "", customer = acme) => call("POST", `/api-keys${query}`, customer);
+  const list = async (customer: typeof acme) =>
+    JSON.parse((await call("GET", "/api-keys", customer)).body);
+  const use = async (route: string, { secret }: { secret: string }) => {
+    const [method = "", path = ""] = route.split(" ");
+    return (await call(method, path, { Authorization: `Bearer ${secret}` })).status;
+  };
+  const main = JSON.parse((await issue("?name=main")).body);
+  const slow = JSON.parse((await issue("?name=slow&perMinute=1")).body);
+  const { secret, ...listed } = main;
+  expect(listed.id).toBe(hash("sha256", secret));
+  expect(await list(acme)).toEqual(expect.arrayContaining([listed]));
+  expect(await list({ User: "acm" })).toEqual([]);
+
+  expect(await use("POST /answers", main)).toBe(402);
+  for (const _ of [1, 2]) expect((await call("POST", "/payments")).status).toBe(204);
+  const statuses = [];
+  for (const key of [slow, slow, main, main, { secret: `sk_${main.id}` }])
+    statuses.push(await use("POST /answers", key));
+  expect(statuses).toEqual([200, 429, 200, 402, 401]);
+  await expect.poll(output, WITHIN).toContain("Warning acme");
+
+  const revoke = async ({ id }: { id: string }, customer: typeof acme) =>
+    (await call("DELETE", `/api-keys/${id}`, customer)).status;
+  expect([await revoke(main, eve), await use("GET /whoami", main)]).toEqual([404, 200]);
+  expect([await use("POST /api-keys", main), (await issue("?perMinute=601")).status]).toEqual([
+    401, 400,
+  ]);
+  const burst = await Promise.all(Array.from({ length: 20 }, () => issue()));
+  expect(burst.filter(({ status }) => status === 409)).toHaveLength(2);
+  expect([await revoke(main, acme), await use("GET /whoami", main)]).toEqual([204, 401]);
+  expect([await revoke(main, acme), (await issue()).status]).toEqual([404, 201]);
+  expect(await list(acme)).toHaveLength(20);
+  expect(output().match(/Warning acme|compatibility flag|ERROR/gi)).toEqual(["Warning acme"]);
+});
+
 /** What a reader adds to `topics` for each page. A page that has its own `Register` is not listed. */
 const TOPICS: Readonly<Record<string, string>> = {
   "external-consumers": "videos: { id: string; name: string };",
@@ -139,6 +206,8 @@ const TOPICS: Readonly<Record<string, string>> = {
   "delete-account": "[name: `inbox:${string}`]: { text: string };",
   "job-status": '"requested-exports": { userId: string; id: string };',
   "limited-stock": "tickets: { id: string; userId: string };",
+  "prepaid-credits": `"due-holds": { customerId: string; dueAt: number };
+    "low-balances": { customerId: string; idempotencyKey: string };`,
   "reschedule-jobs": '"due-reminders": { id: string; revision: string };',
 };
 const NAMES_TOPIC_OR_BOARD = /\.(?:topic|leaderboard)\b|\btopic: |\bconsumers(?:<Env>)?\(/;

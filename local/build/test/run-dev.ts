@@ -35,9 +35,9 @@ export async function runDev(cwd: string, moreArgs: readonly string[]) {
     })
     .toBe(true);
   expect(output).toContain(`App        http://localhost:${port}\n`);
-  const call = async (method: string, path: string) => {
+  const call = async (method: string, path: string, headers: Record<string, string> = {}) => {
     const Origin = `http://localhost:${port}`;
-    const reply = await fetch(Origin + path, { method, headers: { Origin } });
+    const reply = await fetch(Origin + path, { method, headers: { ...headers, Origin } });
     return { status: reply.status, body: await reply.text() };
   };
   const dataDir = join(cwd, ".edge-kv-patterns");

@@ -31,6 +31,7 @@ export const EXHAUSTIVE_FILES: readonly string[] = [
   "functions/leaderboard/test/faults/full-store.redis.test.ts",
   "functions/library/test/full-stores.test.ts",
   "functions/library/test/interrupted/checkout.redis.test.ts",
+  "functions/library/test/interrupted/credits.redis.test.ts",
   "functions/library/test/interrupted/job-status.redis.test.ts",
   "functions/library/test/interrupted/recurring.redis.test.ts",
   "functions/library/test/interrupted/reschedule.redis.test.ts",

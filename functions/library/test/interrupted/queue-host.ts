@@ -27,8 +27,16 @@ function inSteps<Target extends object>(kind: string, target: Target): Target {
   return new Proxy(Object.create(null), {
     get:
       (_, method: string) =>
-      (...args: unknown[]) =>
-        step(`${kind}.${method}`, Reflect.get<object, string>(target, method).apply(target, args)),
+      (...args: unknown[]) => {
+        const work = Reflect.get<object, string>(target, method).apply(target, args);
+        const result = step(`${kind}.${method}`, work);
+        return Object.assign(result, {
+          async *[Symbol.asyncIterator]() {
+            await result;
+            yield* work;
+          },
+        });
+      },
   });
 }
 
@@ -45,7 +53,11 @@ function patterns(bindings: object) {
 /** Redelivers sooner after a crash than the recipe would. */
 export function consumers(handlers: Handlers<object>) {
   for (const topic of Object.values(handlers))
-    Object.assign(topic["sender"] ?? topic["exporter"] ?? {}, { visibilityMs: 5_000 });
+    for (const [name, group] of Object.entries(topic)) {
+      if (!["sender", "exporter", "releaser"].includes(name)) continue;
+      const options = typeof group === "function" ? { handle: group } : Object(group);
+      Object.assign(topic, { [name]: { ...options, visibilityMs: 5_000 } });
+    }
   return realConsumers(handlers);
 }
 
@@ -64,6 +76,7 @@ const timeouts = new WeakMap<object, AbortController>();
 
 /** Its timeouts end when the test says so, instead of after a real wait. */
 export const AbortSignal = {
+  any: (signals: AbortSignal[]) => globalThis.AbortSignal.any(signals),
   timeout() {
     const controller = new AbortController();
     timeouts.set(controller.signal, controller);
@@ -102,6 +115,23 @@ export async function runExport(
   if (response.ok) return await response.json();
   throw new (response.status === 400 ? PermanentError : Error)(await response.text());
 }
+
+/** Streams a chunk for each response of the test, which is the cost so far, or empty at the end. */
+export async function* askModel(prompt: string, { signal }: { signal: AbortSignal }) {
+  for (;;) {
+    const response = await fetch("https://model.example/", { method: "POST", body: prompt });
+    signal.throwIfAborted();
+    if (!response.ok) throw new Error("The model has failed.");
+    const cost = await response.text();
+    if (cost === "") return;
+    yield { text: `${cost};`, costSoFar: Number(cost) };
+  }
+}
+
+export const emailLowBalance = (warning: { customerId: string; idempotencyKey: string }) =>
+  emailTicket({ id: warning.idempotencyKey, userId: warning.customerId });
+
+export const verifyPayment = (request: Request) => request.json();
 
 export const authenticate = ({ headers }: Request) => ({ id: headers.get("User") });
 

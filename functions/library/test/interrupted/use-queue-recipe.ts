@@ -10,7 +10,7 @@ import { parseExamples } from "../../../../local/testing/pages/page-examples.ts"
 import { bundleSource } from "../../../../local/testing/processes/bundle-source.ts";
 import { moduleWorker, startMiniflare } from "../../../../local/testing/processes/miniflare.ts";
 import { createTempDir } from "../../../../local/testing/temp-dir.ts";
-import { createClient } from "../../../../shared/client/index.ts";
+import { createClient, storedName } from "../../../../shared/client/index.ts";
 
 const KEY = "key-of-the-test";
 /** Long enough for the alarm that revives a consumer after a crash. */
@@ -23,15 +23,16 @@ interface Names {
 }
 
 /** Returns a function that starts the recipe for one test, with empty stores. */
-export function useQueueRecipe(page: string, names: Names) {
+export function useQueueRecipe(page: string, names: Names, edit = (code: string) => code) {
   let code: string;
   beforeAll(async () => {
     const [example] = parseExamples(readFileSync(join(ROOT, "docs/recipes", page), "utf8"));
-    const source = `${example?.code.replace("export default", "const recipe =")}
+    const source = `${edit(example?.code ?? "").replace("export default", "const recipe =")}
       import { withTooling } from "../../../tooling/index.ts";
       import { lineStreams as topics } from "../../../line-streams/index.ts";
       import { AbortSignal, RecipeDate as Date, fetch, scheduler, setClock } from "./queue-host.ts";
       import { authenticate, emailTicket, runExport, sendDigest, sendReminder } from "./queue-host.ts";
+      import { askModel, emailLowBalance, verifyPayment } from "./queue-host.ts";
       export default withTooling({
         async fetch(request, env, ctx) {
           setClock(request);
@@ -59,6 +60,8 @@ export class RunningRecipe {
   /** The requests that the recipe has sent to the outside world. */
   readonly received: { url: string; headers: Record<string, string>; body: string }[] = [];
   respond: (url: string) => Response = () => new Response();
+  /** Every step takes effect, and then waits for this. */
+  onStep: (step: string) => unknown = () => {};
   onWait: (ms: number) => unknown = () => {};
   /** The lines that the Worker has logged as errors. */
   readonly errors: string[] = [];
@@ -105,6 +108,7 @@ export class RunningRecipe {
           const hook = this.#hooks.get(step);
           this.#hooks.delete(step);
           await hook?.();
+          await this.onStep(step);
           return new Response();
         },
         OUTSIDE: async (request: Request) => {
@@ -144,9 +148,14 @@ export class RunningRecipe {
     return this.kv.topic(this.#names.topic ?? expect.unreachable("The recipe has no topic."));
   }
 
-  async call(method: string, path: string, { body = "", user = "ann" } = {}) {
+  /** Returns as soon as the response has begun. */
+  open(method: string, path: string, { body = "", user = "ann" } = {}) {
     const headers = { User: user, Now: `${this.now}` };
-    const response = await fetch(this.#origin + path, { method, body: body || null, headers });
+    return fetch(this.#origin + path, { method, body: body || null, headers });
+  }
+
+  async call(...request: Parameters<RunningRecipe["open"]>) {
+    const response = await this.open(...request);
     return { status: response.status, text: await response.text() };
   }
 
@@ -165,8 +174,8 @@ export class RunningRecipe {
   }
 
   /** Waits until the messages of all batches have left the store. */
-  async untilSent(): Promise<void> {
-    const path = { store: this.#names.store };
+  async untilSent(store = this.#names.store): Promise<void> {
+    const path = { store: await storedName(store) };
     const stats = () => this.kv.request("GET /bloom-sstable/stores/{store}/stats", { path });
     await expect.poll(async () => (await stats()).data?.outbox, RECOVERY).toEqual([]);
   }
