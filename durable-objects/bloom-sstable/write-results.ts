@@ -29,7 +29,8 @@ type Result<Kind> = Extract<RecordWritten, { readonly kind: Kind }>;
 export const encodeCounter = (value: number): string => String(value);
 export const decodeCounter = ({ version }: Result<"written">): number => Number(version);
 
-export const encodeCounters = (values: readonly number[]): string => values.join(" ");
+export const encodeCounters = (counters: readonly { readonly value: number }[]): string =>
+  counters.map(({ value }) => value).join(" ");
 export const decodeCounters = (counters: string): number[] => counters.split(" ").map(Number);
 
 export function encodeIncrementFailure(reason: IncrementFailure): string | null {

@@ -72,9 +72,6 @@ export const sizeOfOp = ({ counters = "" }: KnownOp): number => OP_BYTES + count
 export const sizeOfRecord = ({ counters = "" }: IdempotencyRecord): number =>
   RECORD_BYTES + ROWS_PER_BATCH * counters.length;
 
-export const fitsInLogRow = (ops: readonly KnownOp[]): boolean =>
-  ops.reduce((bytes, op) => bytes + sizeOfOp(op), 0) <= LOGGED_BYTES_MAX;
-
 /** Serializes the results of writes. Returns an empty string if there are none. */
 export function serializeOps(ops: readonly KnownOp[]): string {
   return ops.length === 0 ? "" : checksummedText(opsText(ops));
@@ -106,6 +103,11 @@ export class OpRows {
       schema: `CREATE TABLE IF NOT EXISTS batches (${MIRRORED_COLUMNS});`,
       lost: "a batch with this Idempotency-Key was applied, but its stored response is damaged; with another key it counts as a new batch",
     });
+  }
+
+  /** Results that do not fit must be saved with `keep`. */
+  static fitInLogRow(ops: readonly KnownOp[]): boolean {
+    return ops.reduce((bytes, op) => bytes + sizeOfOp(op), 0) <= LOGGED_BYTES_MAX;
   }
 
   keep(ops: readonly KnownOp[]): void {
