@@ -48,6 +48,13 @@ const pay = (app: RunningRecipe, payment: Partial<Payment>) =>
 const ask = (app: RunningRecipe, script: Script, user = "ann") =>
   app.call("POST", "/answers", { body: promptFor(script), user });
 
+/** Leaves after the first chunk. */
+async function disconnect({ body }: Awaited<ReturnType<RunningRecipe["open"]>>): Promise<void> {
+  const reader = body?.getReader();
+  await reader?.read();
+  await reader?.cancel();
+}
+
 /** The idempotency keys of the emails, of which a provider sends one each. */
 const emails = ({ received }: RunningRecipe) => [
   ...new Set(received.flatMap(({ headers }) => headers["key"] ?? [])),
@@ -114,7 +121,8 @@ function backupOf(app: RunningRecipe): BackupOptions {
 
 /** Starts streams that wait in their first chunk, until the returned function lets them finish. */
 async function stall(app: RunningRecipe, count: number) {
-  const { promise, resolve } = Promise.withResolvers<void>();
+  let resolve = () => {};
+  const promise = new Promise<void>((resume) => (resolve = resume));
   let waiting = 0;
   app.onStep = (step) => step === "fetch" && ++waiting <= count && promise;
   const answers = Array.from({ length: count }, () => ask(app, [40]));
@@ -145,10 +153,7 @@ it.for(SEEDS)("always adds up to what was paid, with seed %i", async (seed) => {
     const response = await app.open("POST", "/answers", { body: promptFor(script), user });
     expect([200, 402, 429]).toContain(response.status);
     seen[!response.ok ? "rejected" : isCut ? "cut" : "complete"] += 1;
-    if (!isCut) return await response.text();
-    const reader = response.body?.getReader();
-    await reader?.read();
-    await reader?.cancel();
+    await (isCut ? disconnect(response) : response.text());
   }
   const deliverWebhook = async () =>
     expect((await pay(app, payments[below(payments.length)] ?? {})).status).toBe(204);
@@ -234,10 +239,7 @@ it("charges what an answer has used, but never more than its hold", async () => 
   expect(charges).toEqual([31, 20, 0, HOLD, 0]);
 
   const endless = Array.from({ length: 10_000 }, () => 7);
-  const response = await app.open("POST", "/answers", { body: promptFor(endless) });
-  const reader = response.body?.getReader();
-  await reader?.read();
-  await reader?.cancel();
+  await disconnect(await app.open("POST", "/answers", { body: promptFor(endless) }));
   await expect.poll(() => audit(app)).toEqual({ balance: 842, held: 0, spent: 158 });
 });
 

@@ -76,7 +76,7 @@ const timeouts = new WeakMap<object, AbortController>();
 
 /** Its timeouts end when the test says so, instead of after a real wait. */
 export const AbortSignal = {
-  any: (signals: AbortSignal[]) => globalThis.AbortSignal.any(signals),
+  any: (signals: AbortSignal[]) => Reflect.get(globalThis, "AbortSignal").any(signals),
   timeout() {
     const controller = new AbortController();
     timeouts.set(controller.signal, controller);
