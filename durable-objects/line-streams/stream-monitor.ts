@@ -27,7 +27,10 @@ import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after, sleep } from "../../shared/kernel/time.ts";
 import { MAINTENANCE_MS_MIN } from "../../shared/protocols/line-streams/limits.ts";
-import { CONSUMER_STATE_KEY } from "../../shared/protocols/line-streams/push-consumers.ts";
+import {
+  CONSUMER_STATE_KEY,
+  type ConsumersDescription,
+} from "../../shared/protocols/line-streams/push-consumers.ts";
 import {
   EXPIRED_MESSAGE,
   type MonitorObject,
@@ -222,9 +225,15 @@ export class StreamMonitor<Env extends WorkerEnv = WorkerEnv>
     if (nextInMs !== null) await this.#scheduleAlarm(nextInMs);
   }
 
-  /** Whether this Worker has a handler or webhook for the group. Only the class of `consumers()` can. */
-  protected hasConsumer(_group: Omit<GroupPath, "instance">): boolean {
-    return false;
+  /** Tells a caller with other code which push consumers this Worker has. */
+  async describeConsumers(topic: Omit<WatchedTopic, "instance">): Promise<ConsumersDescription> {
+    const hasConsumed = requireKv(this.ctx.storage).get(CONSUMER_STATE_KEY) !== undefined;
+    return { declared: this.declaredGroups(topic), hasConsumed };
+  }
+
+  /** The topic's groups for which this Worker has a handler or webhook. Only the class of `consumers()` has any. */
+  protected declaredGroups(_topic: Omit<WatchedTopic, "instance">): readonly string[] {
+    return [];
   }
 
   async #respond(socket: WebSocket, result: Promise<WakeAction>): Promise<void> {
@@ -277,7 +286,7 @@ export class StreamMonitor<Env extends WorkerEnv = WorkerEnv>
           undelayedUntilMs: kv.get(UNDELAYED_KEY),
           warnedAtMs: kv.get(WARNED_KEY),
           suspects,
-          isDeclared: (group) => this.hasConsumer({ ...watchedTopic, group }),
+          isDeclared: (group) => this.declaredGroups(watchedTopic).includes(group),
           newId: () => crypto.randomUUID(),
         },
         watchedTopic,

@@ -12,6 +12,8 @@
  * round is scheduled if there are no live consumers and nothing to trim, or if the topic was deleted. A failed round is
  * retried after a minute and then with exponential backoff, or when the topic is used again.
  *
+ * Only these rounds apply the default retention. It deletes nothing but handled messages, so polls request enough of them.
+ *
  * A group that has stopped consuming is logged if it holds expired messages, or more than `maxLength`
  * (`abandoned-groups.ts`). So are delayed messages that nobody polls for, by a round that is scheduled for when they
  * are overdue. None is scheduled just to repeat a warning.
@@ -33,8 +35,10 @@ import { CONSUMERS_MAX, PENDING_MAX } from "../../shared/protocols/line-streams/
 import { runReassign } from "../../shared/protocols/line-streams/reassign.ts";
 import { trimmingSource } from "../../shared/protocols/line-streams/script-parts.ts";
 import {
+  hasDefaultRetention,
   listPartitions,
   parseTopic,
+  RETENTION_MS_DEFAULT,
   type Topic,
 } from "../../shared/protocols/line-streams/topic-config.ts";
 import { withClock } from "../../shared/redis/clock.ts";
@@ -142,7 +146,7 @@ export async function maintainTopic(
         ...watchedTopic,
         group,
         fields: groupFields,
-        retentionMs: holdsExpired ? topic.retentionMs : null,
+        retentionMs: holdsExpired ? (topic.retentionMs ?? RETENTION_MS_DEFAULT) : null,
         isDeclared: context.isDeclared?.(group) ?? false,
       };
       const result = await warnIfStopped(context, holder, context.suspects?.get(group));
@@ -232,13 +236,16 @@ async function reassignDeadConsumers(
 async function trimOldMessages(
   { redis, attempts, unexpired }: MaintenanceContext,
   keys: TopicKeys,
-  { text: config, partitions, maxLength, retentionMs }: Topic,
+  topic: Topic,
 ): Promise<{
   readonly nextInMs: number;
   readonly unexpired?: NextExpiry;
   readonly holders?: readonly string[];
   readonly lengthHolders?: readonly string[];
 }> {
+  const { text: config, partitions, maxLength } = topic;
+  const isDefault = hasDefaultRetention(topic);
+  const retentionMs = isDefault ? RETENTION_MS_DEFAULT : topic.retentionMs;
   if (maxLength === null && retentionMs === null) return { nextInMs: Number.POSITIVE_INFINITY };
   const nowMs = attempts.clock();
   const roundMs = (retentionMs ?? 0) / ROUNDS_PER_RETENTION;
@@ -250,7 +257,7 @@ async function trimOldMessages(
     runTrim(
       evenIfFull(redis),
       [keys.topic, ...streams],
-      [config, maxLength ?? 0, retentionMs ?? 0, TRIM_BATCH_SIZE],
+      [config, maxLength ?? 0, retentionMs ?? 0, TRIM_BATCH_SIZE, Number(isDefault)],
     );
   let result = await trim();
   for (let trims = 1; result.hasMore && trims < TRIM_CALLS_MAX; trims += 1) result = await trim();
@@ -272,7 +279,7 @@ async function readStoreTimeMs({ redis, attempts }: MaintenanceContext): Promise
 
 const runTrim = defineScript<
   [topic: string, ...streams: string[]],
-  [topic: string, lengthMax: number, retentionMs: number, trimMax: number],
+  [topic: string, lengthMax: number, retentionMs: number, trimMax: number, needsGroup: number],
   {
     readonly trimmed: number;
     readonly tooOldInMs: number | null;

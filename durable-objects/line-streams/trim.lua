@@ -7,6 +7,7 @@
 -- ARGV[2]    length_max, or 0
 -- ARGV[3]    retention_ms, or 0
 -- ARGV[4]    approximate maximum number of messages to trim for length_max
+-- ARGV[5]    '1' to keep all messages while the topic has no group
 --
 -- Returns { 'trimmed', count, ms until the next message is too old or -1, whether any was too old, whether there is
 --   more to trim, { group that may hold expired messages, ... }, { group that keeps a partition above length_max,
@@ -23,6 +24,7 @@ local cached_config = ARGV[1]
 local length_max = tonumber(ARGV[2])
 local retention_ms = tonumber(ARGV[3])
 local trim_max = tonumber(ARGV[4])
+local needs_group = ARGV[5] == '1'
 
 local config = redis.call('HGET', topic_key, 'config')
 if config ~= cached_config then
@@ -47,6 +49,9 @@ end
 -- `expired` is the stream's first entry, if that is too old. Returns whether there is more to trim.
 local function trim(stream, length, expired)
   local floor, groups = find_trim_floor(stream)
+  if needs_group and not floor then
+    return false
+  end
   if expired then
     note_holders(groups)
     local count, has_more = trim_expired(stream, expired, length, cutoff_ms, floor)

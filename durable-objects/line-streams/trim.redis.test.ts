@@ -5,6 +5,7 @@ import { createFixture, type Fixture } from "../../functions/line-streams/test/f
 import { storedKeys } from "../../functions/line-streams/test/stored-keys.ts";
 import { invocation } from "../../functions/line-streams/test/waiting/invocation.ts";
 import { putTopic } from "../../functions/line-streams/topics.ts";
+import { withStoreClock } from "../../local/testing/stores/store-clock.ts";
 import { maintainTopic } from "./topic-maintenance.ts";
 
 let fixture: Fixture;
@@ -21,10 +22,54 @@ async function lengthOf(topic: string): Promise<number> {
   return Number(await fixture.inspect().command(["XLEN", fixture.keys(topic).stream(0)]));
 }
 
-function round(topic: string) {
+function round(topic: string, inHours = 0) {
   const { redis, attempts, newId, space } = fixture.request();
-  return maintainTopic({ redis, attempts, newId }, { ...space, topic });
+  return maintainTopic(
+    { redis: withStoreClock(redis, () => inHours * 3_600_000), attempts, newId },
+    { ...space, topic },
+  );
 }
+
+describe("a topic without limits", () => {
+  async function handle(topic: string, count: number) {
+    await calls.newGroup(topic);
+    await calls.settle(topic, await calls.take(topic, { max: count }), ACK);
+  }
+
+  it("retains handled messages for a day, and all others for good", async ({ expect }) => {
+    const topic = await calls.newTopic();
+    await calls.produce(topic, numbered(5));
+    expect((await round(topic, 25))?.nextInMs).toBe(null);
+    expect(await lengthOf(topic)).toBe(5);
+    await handle(topic, 3);
+    expect((await round(topic, 23))?.nextInMs).toBeLessThan(86_400_000);
+    expect(await lengthOf(topic)).toBe(5);
+    await round(topic, 25);
+    expect(await lengthOf(topic)).toBe(2);
+  });
+
+  it("retains all messages if it predates format 22, even once it is defined again", async ({
+    expect,
+  }) => {
+    const topic = "format-21";
+    const keys = fixture.keys(topic);
+    for (const key of [keys.topic, keys.mark(0)])
+      await fixture
+        .inspect()
+        .command(["HSET", key, "config", "1 c3RvcmVkLWJ5LTAuMTYuMA 1767225600000 1 - -"]);
+    await putTopic(
+      fixture.request(),
+      topic,
+      { partitions: 1, maxLength: null, retentionMs: null },
+      1,
+      "own",
+    );
+    await calls.produce(topic, numbered(5));
+    await handle(topic, 5);
+    await round(topic, 25);
+    expect(await lengthOf(topic)).toBe(5);
+  });
+});
 
 describe("a maintenance round", () => {
   it("trims a topic whose maxLength was lowered, and sets no TTL", async ({ expect }) => {
@@ -55,7 +100,7 @@ describe("a maintenance round", () => {
   });
 
   it("leaves the rest to the next round when it runs out of subrequests", async ({ expect }) => {
-    const topic = await calls.newTopic();
+    const topic = await calls.newTopic({ maxLength: 100 });
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     await calls.produce(topic, numbered(70));
     const dead = numbered(70).map((name) => `dead-${name}`);

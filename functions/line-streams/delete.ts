@@ -53,6 +53,7 @@ async function deleteGroupKeys(
         group.dead,
         group.letters,
         ...partitionKeys(keys, group, listPartitions(cached)),
+        ...listPartitions(cached).map(keys.mark),
       ],
       [cached.text, name, ...until],
       { timeoutMs },

@@ -13,7 +13,7 @@ import {
   type StoredGroup,
   storedGroup,
 } from "../../shared/protocols/line-streams/group-config.ts";
-import { listPartitions } from "../../shared/protocols/line-streams/topic-config.ts";
+import { listPartitions, type Topic } from "../../shared/protocols/line-streams/topic-config.ts";
 import { cacheConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import { decodedRead, integer, list, nullable, text } from "../../shared/redis/reply.ts";
@@ -26,15 +26,13 @@ import {
 } from "./context.ts";
 import { repeatWhileCutShort } from "./cut-short.ts";
 import { streamIdBefore, toStreamId } from "./identifiers/start-position.ts";
-import { runPutGroup } from "./redis/group-scripts.ts";
+import { type PutGroupMode, runPutGroup } from "./redis/group-scripts.ts";
 import { withTopic } from "./topics.ts";
 
 export type PutGroupResult =
   | {
       readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";
       readonly group: StoredGroup;
-      /** With `countsMessages`, how many messages the topic had when the group was created. Otherwise 0. */
-      readonly messageCount: number;
     }
   | NoSuchTopic
   | { readonly kind: "too_many_groups" }
@@ -47,9 +45,9 @@ interface PutGroupOptions {
    * rewound to that time.
    */
   readonly createdAtMs?: number | undefined;
-  /** Leaves an existing group `unchanged`. */
-  readonly ifAbsent?: boolean;
-  readonly countsMessages?: boolean;
+  readonly mode?: PutGroupMode;
+  /** If the group is created, it continues where this one has stopped. */
+  readonly predecessor?: string | undefined;
 }
 
 /**
@@ -67,12 +65,16 @@ export async function putGroup(
   name: string,
   definition: GroupDefinition,
   definitionRevision?: number,
-  { createdAtMs, ifAbsent = false, countsMessages = false }: PutGroupOptions = {},
+  { createdAtMs, mode = "change", predecessor = "" }: PutGroupOptions = {},
 ): Promise<PutGroupResult> {
   const keys = getTopicKeys(context, topic);
   const operation = keys.operation(workerOperationId(context.newId()));
   const revision = context.newId();
-  const { group, due, held } = keys.group(name);
+  const { group } = keys.group(name);
+  const pendingKeys = (of: string, config: Topic) => {
+    const { due, held } = keys.group(of);
+    return listPartitions(config).flatMap((partition) => [due(partition), held(partition)]);
+  };
   const sinceMs = definition.from === "latest" ? (createdAtMs ?? 0) : 0;
   const put = (mayEndEarly: boolean) =>
     attemptWrite("redis", context.attempts, (attempt) =>
@@ -86,11 +88,10 @@ export async function putGroup(
             keys.delayed,
             keys.delayedMessages,
             ...listPartitions(topicConfig).map(keys.stream),
-            ...(sinceMs > 0
-              ? listPartitions(topicConfig).flatMap((partition) => [
-                  due(partition),
-                  held(partition),
-                ])
+            ...listPartitions(topicConfig).map(keys.mark),
+            ...(sinceMs > 0 || predecessor ? pendingKeys(name, topicConfig) : []),
+            ...(predecessor
+              ? [...pendingKeys(predecessor, topicConfig), keys.group(predecessor).group]
               : []),
           ],
           [
@@ -105,9 +106,9 @@ export async function putGroup(
             GROUPS_MAX,
             definitionRevision ?? 0,
             sinceMs,
-            ifAbsent ? "keep" : "change",
+            mode,
             Number(mayEndEarly),
-            Number(countsMessages),
+            predecessor,
           ],
           { timeoutMs: attempt.timeoutMs },
         ),
@@ -138,14 +139,21 @@ export async function readGroup(
   context: StreamsContext,
   topic: string,
   name: string,
-): Promise<StoredGroup | null> {
+): Promise<(StoredGroup & { readonly isOverridden?: true }) | null> {
   const cached = groupConfig(context, topic, name);
   return await attemptRead(context.attempts, (timeoutMs) =>
     decodedRead(async () => {
-      const command = ["HMGET", cached.key, "config", "defined"] as const;
-      const [config, storedRevision] = list(await context.redis.command(command, { timeoutMs }));
+      const command = ["HMGET", cached.key, "config", "defined", "declared"] as const;
+      const [config, storedRevision, declared] = list(
+        await context.redis.command(command, { timeoutMs }),
+      );
       const group = cacheConfig(context, cached, nullable(config, text));
-      return group && storedGroup(group, integer(storedRevision ?? 0));
+      return (
+        group && {
+          ...storedGroup(group, integer(storedRevision ?? 0)),
+          ...(declared ? { isOverridden: true as const } : {}),
+        }
+      );
     }),
   );
 }

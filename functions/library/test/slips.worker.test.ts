@@ -299,7 +299,8 @@ it.for(
     withSession: (options) =>
       withSession(new Request("http://kv.test"), env, () => new Response(), options),
     storeDriver: (options) => storeDriver({ store: patterns(env).store("a"), ...options }),
-    consumers: (options) => registerConsumers({ [newName()]: { a: { handle() {}, ...options } } }),
+    consumers: (options) =>
+      registerConsumers([{ [newName()]: { a: { handle() {}, ...options } } }], true),
   }),
 )("%s throws for an option that it would ignore", async ([, create]) => {
   for (const name of ["tenantId", "signal"])
@@ -308,7 +309,7 @@ it.for(
 
 it("an ordered consumer throws for perKey, which would have no effect", () => {
   const group = { handle() {}, ordered: true, perKey: 2 };
-  expect(() => registerConsumers({ [newName()]: { group } })).toThrow("perKey");
+  expect(() => registerConsumers([{ [newName()]: { group } }], true)).toThrow("perKey");
 });
 
 it("a session's field throws for a value that JSON would lose", () => {

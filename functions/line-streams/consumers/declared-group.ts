@@ -1,23 +1,25 @@
 /**
  * @module
- * Stores the definition of a push consumer's group and its topic in Redis, and remembers that it has.
+ * Stores the definition of a push consumer's group and its topic in Redis, and remembers that it has. They
+ * replace whatever is stored, regardless of revisions, so they also apply after a rollback.
  */
 import { groupLabel } from "../../../shared/client/patterns/line-streams/failure.ts";
 import { partitionsWarning } from "../../../shared/client/patterns/line-streams/topic-definition.ts";
 import type { TopicOptions } from "../../../shared/config/webhooks.ts";
-import { tenantNote } from "../../../shared/kernel/tenant-names.ts";
+import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import {
   encodeGroup,
-  findDifferences,
   type Group,
+  type GroupDefinition,
   parseGroup,
 } from "../../../shared/protocols/line-streams/group-config.ts";
-import { limitDifferences } from "../../../shared/protocols/line-streams/topic-config.ts";
+import { GROUP_DEFAULTS } from "../../../shared/protocols/line-streams/limits.ts";
+import { hasLimits } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
-import { getTopicKeys, type StreamsContext } from "../context.ts";
+import type { StreamsContext } from "../context.ts";
 import { putGroup, readGroup } from "../groups.ts";
-import { putTopic, readTopic } from "../topics.ts";
+import { ensureTopic, putTopic, readTopic, readTopicWithGroups } from "../topics.ts";
 import { type ConsumerDefinition, getTopicOptions } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 
@@ -35,14 +37,17 @@ export interface DefinitionHost {
   readonly storage: SyncKvStorage;
   /** Creates a context with a fresh deadline. */
   createContext(): StreamsContext;
+  /** Returns those of the topic's groups whose handler or webhook the code no longer has. */
+  findRemovedGroups(groups: readonly string[]): Promise<readonly string[]>;
 }
+
+/** The group is new, and could be the successor of several others. */
+class UnknownStart extends NotConfigured {}
 
 export class DeclaredGroup {
   readonly #group: ConsumedGroup;
   readonly #declared: ConsumerDefinition;
   readonly #host: DefinitionHost;
-  /** When the group of the last run was created. */
-  #groupCreatedAtMs = Infinity;
   #revision: string | null | undefined;
 
   constructor(consumedGroup: ConsumedGroup, declared: ConsumerDefinition, host: DefinitionHost) {
@@ -74,7 +79,13 @@ export class DeclaredGroup {
       config !== undefined &&
       (!mustPrecedeSend ||
         (await readGroup(this.#host.createContext(), topic, group))?.text === config);
-    return isStored || (await this.#storeDefinition()) !== null;
+    try {
+      return isStored || (await this.#storeDefinition()) !== null;
+    } catch (error) {
+      // The send can go ahead, because the removed groups retain its messages. Each run logs the error.
+      if (error instanceof UnknownStart) return true;
+      throw error;
+    }
   }
 
   /** Returns the group as this object last saw it, and stores it if necessary. Null if the topic does not exist. */
@@ -88,7 +99,6 @@ export class DeclaredGroup {
       return null;
     }
     const group = config === undefined ? await this.#storeDefinition() : parseGroup(config);
-    if (group !== null) this.#groupCreatedAtMs = group.createdAtMs;
     this.#revision = group?.revision ?? null;
     return group;
   }
@@ -103,43 +113,42 @@ export class DeclaredGroup {
     const { revision } = this.#declared;
     const options = getTopicOptions(this.#declared);
     if (options && !(await defineTopic(this.#host.createContext(), topic, options))) return null;
+    const predecessor = await this.#findPredecessor();
     const putResult = await putGroup(
       this.#host.createContext(),
       topic,
       name,
-      this.#declared,
+      this.#definition,
       revision,
-      { countsMessages: this.#declared.from === "earliest" },
+      { mode: "own", predecessor },
     );
     if (putResult.kind === "too_many_topics") return null;
     if (!("group" in putResult))
       throw new NotConfigured(
         `The group ${groupLabel(this.#group)} cannot be created: ${putResult.kind}. Delete an unused group of the topic.`,
       );
-    // The stored settings win if their revision is equal or higher, as after a rollback.
-    if (findDifferences(putResult.group, this.#declared).length > 0) {
-      const advice =
-        putResult.kind === "differs"
-          ? `Set from to ${putResult.group.from}`
-          : `Raise revision above ${putResult.group.definitionRevision}`;
-      warnOnce(`${groupLabel(this.#group)} keeps its stored settings. ${advice} to change them.`);
-    }
-    if (putResult.messageCount > 0) this.#warnOfOldMessages(putResult.messageCount);
     const stored = { declaration: this.#serializeDeclaration(), config: putResult.group.text };
     this.#host.storage.put(DEFINITION_STORAGE_KEY, stored satisfies StoredDefinition);
     this.#revision = putResult.group.revision;
     return putResult.group;
   }
 
-  /** Warns that a new group will handle the topic's existing messages. Older code may have recreated a deleted one. */
-  #warnOfOldMessages(count: number): void {
+  get #definition(): GroupDefinition {
+    return { ...this.#declared, from: this.#declared.from ?? GROUP_DEFAULTS.from };
+  }
+
+  /** Returns the group that a new one replaces, as after a rename, unless the code says where it starts. */
+  async #findPredecessor(): Promise<string | undefined> {
+    if (this.#declared.from !== undefined) return undefined;
     const context = this.#host.createContext();
-    const key = getTopicKeys(context, this.#group.topic).topic;
-    const topic = context.topics.get(key, context.attempts.clock());
-    // If the topic was recreated too, its messages are new.
-    if (topic !== undefined && topic.createdAtMs > this.#groupCreatedAtMs) return;
-    console.warn(
-      `${groupLabel(this.#group)}: the group was created on a topic that already holds messages (${count}), and will handle all of them. If it was deleted and older code has recreated it, they are repeats: deploy without it, and only then delete it. To skip existing messages, give a new group from: "latest".`,
+    const stored = await attemptRead(context.attempts, (timeoutMs) =>
+      readTopicWithGroups(context, this.#group.topic, { timeoutMs }),
+    );
+    if (stored === null || stored.groups.includes(this.#group.group)) return undefined;
+    const removed = await this.#host.findRemovedGroups(stored.groups);
+    if (removed.length <= 1) return removed[0];
+    throw new UnknownStart(
+      `The new group ${groupLabel(this.#group)} waits, because it could replace any of ${removed.join(", ")}. Delete all but the one whose work it continues, or set its from.`,
     );
   }
 
@@ -147,7 +156,8 @@ export class DeclaredGroup {
     const declared = this.#declared;
     const { partitions, maxLength, retentionMs, revision } = getTopicOptions(declared) ?? {};
     return [
-      encodeGroup(declared),
+      encodeGroup(this.#definition),
+      declared.from,
       declared.revision,
       partitions,
       maxLength,
@@ -166,7 +176,7 @@ export class DeclaredGroup {
 }
 
 /**
- * Stores the topic definition of a push consumer. A conflict is logged, and never stops delivery. Returns false if the
+ * Stores the topic definition of a push consumer. A different number of partitions never stops delivery. Returns false if the
  * topic does not exist and the tenant has reached its topic limit.
  */
 async function defineTopic(
@@ -175,17 +185,14 @@ async function defineTopic(
   { partitions, maxLength, retentionMs, revision }: TopicOptions,
 ): Promise<boolean> {
   const limits = { maxLength: maxLength ?? null, retentionMs: retentionMs ?? null };
-  let putResult = await putTopic(context, name, { ...limits, partitions }, revision);
-  if (putResult.kind === "differs") {
-    warnOnce(partitionsWarning({ ...context.space, topic: name }, partitions));
-    putResult = await putTopic(context, name, limits, revision);
-  }
+  // Limits may be set elsewhere, so `partitions` alone leaves them as they are.
+  let putResult = hasLimits(limits)
+    ? await putTopic(context, name, { ...limits, partitions }, revision, "own")
+    : await ensureTopic(context, name);
+  if (putResult.kind === "differs")
+    putResult = await putTopic(context, name, limits, revision, "own");
   if (putResult.kind === "too_many_topics") return false;
-  // The stored limits win if their revision is equal or higher, as after a rollback.
-  if (limitDifferences(putResult.topic, limits).length > 0) {
-    warnOnce(
-      `The topic "${name}"${tenantNote(context.space.tenant)} keeps its stored limits. Raise its revision above ${putResult.topic.definitionRevision} to change them.`,
-    );
-  }
+  if (partitions !== undefined && partitions !== putResult.topic.partitions)
+    warnOnce(partitionsWarning({ ...context.space, topic: name }, partitions));
   return true;
 }

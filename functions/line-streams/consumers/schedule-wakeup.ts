@@ -4,8 +4,14 @@
  *
  * Invariant: before a write goes to Redis, each object has stored a time at which it will fetch messages, and Redis rejects the
  * write after that time. The wake-up after the write is therefore only an optimization: it may be lost, and the sender may die.
+ *
+ * A sender knows the groups from its own code, or else asks the Worker that owns the objects. Redis rejects a send that
+ * has overlooked a group whose object has stored it (`produce.lua`).
  */
+import { exportedNamespace } from "../../../shared/config/exported-objects.ts";
 import { after } from "../../../shared/kernel/time.ts";
+import type { ConsumersDescription } from "../../../shared/protocols/line-streams/push-consumers.ts";
+import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Deps, missingStore, type Stores } from "../../runtime/deps.ts";
 import { callNamedObject, objectBinding } from "../../runtime/durable-object-call.ts";
 import { groupsToWake, type TopicName } from "./registry.ts";
@@ -32,7 +38,19 @@ export interface ConsumerObject {
   wake(options?: WakeOptions): Promise<void>;
 }
 
-const MONITOR_BINDING = objectBinding<ConsumerObject>("STREAM_MONITOR");
+interface MonitorStub extends ConsumerObject {
+  describeConsumers(topic: TopicName): Promise<ConsumersDescription>;
+}
+
+/** A topic's push groups that the sender's code does not declare. */
+interface OtherGroups {
+  readonly running: readonly string[];
+  /** Their handler or webhook is gone, so there is nothing to wake. */
+  readonly removed: readonly string[];
+}
+
+const MONITOR_BINDING = objectBinding<MonitorStub>("STREAM_MONITOR");
+const OTHER_GROUPS_CACHE = { entriesMax: 1_000, ttlMs: 60_000 };
 
 /** How long this isolate reuses an announcement for further sends to the same topic. */
 const ANNOUNCEMENT_REUSE_MS = 15_000;
@@ -44,51 +62,141 @@ const ANNOUNCEMENT_CACHE = { entriesMax: 1_000, ttlMs: ANNOUNCEMENT_REUSE_MS };
  * Announces a write to the topic's push consumers, if any, then runs it and wakes them. Returns null without writing if
  * the tenant has reached its topic limit.
  *
+ * @param write gets the push groups that the sender has taken care of
  * @param retriedGroup a group that was told to retry now
  */
 export async function withWakeup<Reply>(
   deps: Deps,
   stores: Stores,
   source: TopicName,
-  write: () => Promise<Reply>,
+  write: (knownGroups: readonly string[]) => Promise<Reply>,
   retriedGroup?: string,
 ): Promise<Reply | null> {
-  const groups = groupsToWake(deps.config, source);
-  if (groups.length === 0) return await write();
+  const declared = groupsToWake(deps.config, source);
+  const topic = objectName(deps, source);
+  let others = otherGroups(deps).get(topic, deps.clock());
+  if (others === undefined && declared.length === 0 && isMonitorRemote(deps)) {
+    const description = await callObject(deps, stores, topic, (stub) =>
+      stub.describeConsumers(source),
+    );
+    others = { running: description.declared, removed: [] };
+    otherGroups(deps).set(topic, others, deps.clock());
+  }
+  const groups = [...new Set([...declared, ...(others?.running ?? [])])];
+  const knownGroups = [...groups, ...(others?.removed ?? [])];
+  if (groups.length === 0) return await write(knownGroups);
   // Checked here, because an error thrown by the Durable Object would not reach the caller.
   if (deps.isolate.redis === null) throw missingStore(deps.config, "redis");
-  const topic = `${deps.config.instance}/${source.tenant}/${source.topic}`;
   const callAll = <Result>(
-    { traffic, attempts: { deadline } }: Stores,
+    from: Stores,
     call: (stub: ConsumerObject, group: string) => Promise<Result>,
   ) =>
     Promise.all(
       groups.map((group) =>
-        callNamedObject(
-          { traffic, deadline, after },
-          { of: MONITOR_BINDING, objects: deps.isolate.objects, name: `${topic}/${group}` },
-          { outcome: "not_applied" },
-          (stub) => call(stub, group),
-        ),
+        callObject(deps, from, `${topic}/${group}`, (stub) => call(stub, group)),
       ),
     );
+  const announcement = [topic, ...groups].join(" ");
   const coveredUntilMs = deps.caches.named<number>("line-streams.announced", ANNOUNCEMENT_CACHE);
   const { expiresAtMs } = stores.attempts.deadline;
   const nowMs = deps.clock();
-  if ((coveredUntilMs.get(topic, nowMs) ?? 0) < expiresAtMs) {
+  if ((coveredUntilMs.get(announcement, nowMs) ?? 0) < expiresAtMs) {
     const untilMs = expiresAtMs + ANNOUNCEMENT_REUSE_MS;
     const durationMs = untilMs - nowMs + CLOCK_SKEW_MS;
     const results = await callAll(stores, (stub, group) =>
       stub.expect({ ...source, group }, durationMs),
     );
     if (results.includes("too_many_topics")) return null;
-    coveredUntilMs.set(topic, untilMs, nowMs);
+    coveredUntilMs.set(announcement, untilMs, nowMs);
   }
   try {
-    return await write();
+    return await write(knownGroups);
   } finally {
     deps.afterReply((backgroundStores) =>
       callAll(backgroundStores, (stub, group) => stub.wake({ skipsWait: group === retriedGroup })),
     );
   }
+}
+
+/** Whether the objects may belong to another Worker, whose consumers this one does not know. */
+export function isMonitorRemote({ isolate }: Deps): boolean {
+  return (
+    exportedNamespace(MONITOR_BINDING.binding) === undefined &&
+    isolate.objects(MONITOR_BINDING) !== null
+  );
+}
+
+/**
+ * Makes later writes take care of the push groups that Redis has listed.
+ *
+ * @throws NotConfigured if this Worker cannot reach the object of one
+ */
+export async function adoptPushGroups(
+  deps: Deps,
+  stores: Stores,
+  source: TopicName,
+  stored: readonly string[],
+): Promise<void> {
+  const { running, removed, unknown } = await classifyGroups(deps, stores, source, stored);
+  if (unknown.length > 0) {
+    throw new NotConfigured(
+      `This Worker cannot wake the group ${source.topic}.${unknown[0]}. Bind STREAM_MONITOR to the Worker that runs it (docs/guides/several-workers.md), or delete the group if none does.`,
+    );
+  }
+  otherGroups(deps).set(objectName(deps, source), { running, removed }, deps.clock());
+}
+
+/** Returns those of the groups that once had a handler or webhook in this Worker, and no longer do. */
+export async function findRemovedGroups(
+  deps: Deps,
+  source: TopicName,
+  groups: readonly string[],
+): Promise<readonly string[]> {
+  const { running, removed } = await classifyGroups(deps, deps, source, groups);
+  // During a deployment, their objects may still run the old code.
+  return [...running, ...removed];
+}
+
+/** Asks the object of each group that this Worker's code does not declare. */
+async function classifyGroups(
+  deps: Deps,
+  stores: Stores,
+  { tenant, topic }: TopicName,
+  groups: readonly string[],
+) {
+  const source = { tenant, topic };
+  const declared = groupsToWake(deps.config, source);
+  const undeclared = groups.filter((group) => !declared.includes(group));
+  const states = await Promise.all(
+    undeclared.map(async (group) => {
+      if (deps.isolate.objects(MONITOR_BINDING) === null) return "unknown";
+      const name = `${objectName(deps, source)}/${group}`;
+      const description = await callObject(deps, stores, name, (stub) =>
+        stub.describeConsumers(source),
+      );
+      if (description.declared.includes(group)) return "running";
+      return description.hasConsumed ? "removed" : "unknown";
+    }),
+  );
+  const having = (state: (typeof states)[number]) =>
+    undeclared.filter((_, index) => states[index] === state);
+  return { running: having("running"), removed: having("removed"), unknown: having("unknown") };
+}
+
+function otherGroups({ caches }: Deps) {
+  return caches.named<OtherGroups>("line-streams.other-groups", OTHER_GROUPS_CACHE);
+}
+
+function objectName({ config }: Deps, { tenant, topic }: TopicName): string {
+  return `${config.instance}/${tenant}/${topic}`;
+}
+
+function callObject<Result>(
+  { isolate }: Deps,
+  { traffic, attempts: { deadline } }: Stores,
+  name: string,
+  call: (stub: MonitorStub) => Promise<Result>,
+): Promise<Result> {
+  const object = { of: MONITOR_BINDING, objects: isolate.objects, name };
+  return callNamedObject({ traffic, deadline, after }, object, { outcome: "not_applied" }, call);
 }

@@ -4,15 +4,21 @@ import {
   type StoredGroup,
   storedGroup,
 } from "../../../shared/protocols/line-streams/group-config.ts";
-import { withBudget } from "../../../shared/protocols/line-streams/script-parts.ts";
+import { withScan } from "../../../shared/protocols/line-streams/script-parts.ts";
 import { decodeStaleOrExpired, type StaleConfig } from "../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
-import { defineScript } from "../../../shared/redis/script.ts";
+import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
 import appendDueSource from "./delayed/append-due.lua";
 import deleteSource from "./delete-group.lua";
+import deliveriesSource from "./deliveries.lua";
+import listsSource from "./group-lists.lua";
+import inheritSource from "./inherit.lua";
 import putSource from "./put-group.lua";
 import removeIdleSource from "./remove-idle-consumers.lua";
+
+/** `keep` leaves an existing group unchanged. `own` is for a push consumer, whose settings always apply. */
+export type PutGroupMode = "change" | "keep" | "own";
 
 /** Creates a group, or changes its settings. */
 export const runPutGroup = defineScript<
@@ -36,40 +42,45 @@ export const runPutGroup = defineScript<
     groupsMax: number,
     definitionRevision: number,
     sinceMs: number,
-    mode: "change" | "keep",
+    mode: PutGroupMode,
     mayEndEarly: number,
-    countsMessages: number,
+    predecessor: string,
   ],
   | {
       readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";
       readonly group: StoredGroup;
-      readonly messageCount: number;
     }
   | { readonly kind: "too_many_groups" }
   | { readonly kind: "cut_short" }
   | StaleConfig
   | Expired
->(withClock(withBudget(appendDueSource, putSource)), (reply) => {
-  const [kind, definitionRevision, config, messageCount] = list(reply);
-  switch (kind) {
-    case "too_many":
-      return { kind: "too_many_groups" };
-    case "cut_short":
-      return { kind };
-    case "created":
-    case "changed":
-    case "unchanged":
-    case "differs":
-    case "same_revision":
-      return {
-        kind,
-        group: storedGroup(parseGroup(text(config)), integer(definitionRevision)),
-        messageCount: integer(messageCount),
-      };
-    default:
-      return decodeStaleOrExpired(reply);
-  }
-});
+>(
+  withClock(
+    withScan(
+      joinedSource(appendDueSource, deliveriesSource, inheritSource, listsSource, putSource),
+    ),
+  ),
+  (reply) => {
+    const [kind, definitionRevision, config] = list(reply);
+    switch (kind) {
+      case "too_many":
+        return { kind: "too_many_groups" };
+      case "cut_short":
+        return { kind };
+      case "created":
+      case "changed":
+      case "unchanged":
+      case "differs":
+      case "same_revision":
+        return {
+          kind,
+          group: storedGroup(parseGroup(text(config)), integer(definitionRevision)),
+        };
+      default:
+        return decodeStaleOrExpired(reply);
+    }
+  },
+);
 
 /** Removes consumers that hold no message. */
 export const runRemoveIdle = defineScript<
@@ -86,7 +97,7 @@ export const runDeleteGroup = defineScript<
   [operation: string, topic: string, group: string, ...rest: string[]],
   [group: string, name: string, expiresAtMs: number, resultUntilMs: number],
   { readonly kind: "deleted" } | StaleConfig | Expired
->(withClock(deleteSource), (reply) => {
+>(withClock(joinedSource(listsSource, deleteSource)), (reply) => {
   const [kind] = list(reply);
   return kind === "deleted" ? { kind } : decodeStaleOrExpired(reply);
 });

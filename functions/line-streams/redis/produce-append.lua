@@ -3,11 +3,11 @@
 --
 -- KEYS[1]     operation (string): the result of this call
 -- KEYS[2..]   per partition: stream, mark (hash with a copy of the topic config)
--- ARGV[1..6]  see produce.lua
--- ARGV[7]     length_max, or 0 if the caller knows that nothing needs trimming
--- ARGV[8]     retention_ms, or 0
--- ARGV[9]     trim_max: maximum number of messages to trim per partition for length_max
--- ARGV[10..]  per message: index of its partition in KEYS, partition, key or '', payload
+-- ARGV[1..7]  see produce.lua
+-- ARGV[8]     length_max, or 0 if the caller knows that nothing needs trimming
+-- ARGV[9]     retention_ms, or 0
+-- ARGV[10]    trim_max: maximum number of messages to trim per partition for length_max
+-- ARGV[11..]  per message: index of its partition in KEYS, partition, key or '', payload
 --
 -- Returns a reply of produce.lua. The rejections are `backlog_full`, `partition_full` and `beyond_length`. Its fifth
 --   value (for how long trimming can be skipped) is only set if length_max is not 0. A new `backlog_full` has a
@@ -19,9 +19,9 @@
 -- Needs from produce.lua: adopted_config, assign_partitions, finish, is_expired, now, rejection_until_ms,
 --   result_until_ms, revision, skip_trim_ms, store_full_reply
 
-local length_max = ARGV[7]
-local retention_ms = ARGV[8]
-local trim_max = ARGV[9]
+local length_max = ARGV[8]
+local retention_ms = ARGV[9]
+local trim_max = ARGV[10]
 
 if adopted_config then
   local topic_length_max, topic_retention_ms = string.match(adopted_config, '(%S+) (%S+)$')
@@ -29,14 +29,16 @@ if adopted_config then
     length_max = topic_length_max
   end
   retention_ms = topic_retention_ms == '-' and '0' or topic_retention_ms
-  assign_partitions(10, 4)
+end
+if not assign_partitions(11, 4) then
+  return { 'ordered' }
 end
 
 local limits =
   { length_max = tonumber(length_max), retention_ms = tonumber(retention_ms), trim_max = tonumber(trim_max) }
 local count_by_partition, ids = {}, {}
 skip_trim_ms = length_max ~= '0' and 60000
-for at = 10, #ARGV, 4 do
+for at = 11, #ARGV, 4 do
   count_by_partition[ARGV[at]] = (count_by_partition[ARGV[at]] or 0) + 1
 end
 for partition_index, count in pairs(length_max == '0' and {} or count_by_partition) do
@@ -64,7 +66,7 @@ end
 -- The store may reject a write mid-script, and the appends are then undone. They are also undone if the first id, which
 -- starts with the store's time, shows that the call arrived too late.
 local is_done, reply = pcall(function()
-  for at = 10, #ARGV, 4 do
+  for at = 11, #ARGV, 4 do
     local id = redis.call('XADD', KEYS[2 * ARGV[at]], '*', 'p', ARGV[at + 3], 'k', ARGV[at + 2])
     ids[#ids + 1] = ARGV[at + 1] .. ' ' .. id
     now = now or tonumber(string.match(id, '^%d+'))
@@ -78,7 +80,7 @@ if is_done then
   return reply
 end
 for n, id in ipairs(ids) do
-  redis.call('XDEL', KEYS[2 * ARGV[4 * n + 6]], string.match(id, ' (.*)'))
+  redis.call('XDEL', KEYS[2 * ARGV[4 * n + 7]], string.match(id, ' (.*)'))
 end
 if now and is_expired() then
   return { 'expired', now }

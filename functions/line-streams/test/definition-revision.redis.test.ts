@@ -79,7 +79,7 @@ describe("definitions of a group with revisions", () => {
     await put({}, 2);
     const group = { maxDeliveries: 1, definitionRevision: 2 };
     expect(await put({ maxDeliveries: 1 })).toMatchObject({ kind: "changed", group });
-    expect(await put({}, 2)).toMatchObject({ kind: "same_revision", group });
+    expect(await put({}, 2)).toMatchObject({ kind: "unchanged", group });
     expect(await put({}, 3)).toMatchObject({ kind: "changed" });
   });
 

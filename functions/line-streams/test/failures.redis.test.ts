@@ -108,21 +108,3 @@ describe("a failed message", () => {
     expect(formatDeliveries(await calls.take(topic))).toEqual(["a 1"]);
   });
 });
-
-describe("a topic with 1,000 acknowledged messages", () => {
-  it.for([
-    [{}, 1],
-    [{ retentionMs: HOUR_MS }, 0],
-  ] as const)("and the limits %o logs %i warnings", async ([limits, warnings], { expect }) => {
-    topic = await calls.newTopic(limits);
-    await calls.newGroup(topic, { visibilityMs: HOUR_MS });
-    for (let batch = 0; batch < 10; batch += 1) {
-      expect(logged).toEqual([]);
-      await calls.produce(topic, Array(100).fill("a"));
-      await calls.settle(topic, await calls.take(topic), ACK);
-      await fixture.settled();
-    }
-    expect(logged).toEqual(Array(warnings).fill(expect.stringContaining("has no retention")));
-    expect(await readStats(fixture.request(), topic)).toMatchObject({ length: 1_000 });
-  });
-});

@@ -74,7 +74,8 @@ export function createFixture(database: IsolateDatabase, options: FixtureOptions
     note: () => {},
     hasConsumers: () => false,
     hasPushConsumer: () => false,
-    announced: (_, write) => write(),
+    announced: (_, write) => write([]),
+    adoptPushGroups: async () => {},
     afterReply: (work) => later.push(work(request())),
   });
   const same = { ...options, instance: isolate.instance, rooms, registersLate: false };

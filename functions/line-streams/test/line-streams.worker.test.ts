@@ -10,7 +10,13 @@ describe("a topic over HTTP", () => {
     const created = await call("PUT", topic, { body: { partitions: 3 } });
     expect(created).toMatchObject({
       status: 201,
-      body: { topic, partitions: 3, maxLength: null, retentionMs: null },
+      body: {
+        topic,
+        partitions: 3,
+        maxLength: null,
+        retentionMs: 86_400_000,
+        isRetentionDefault: true,
+      },
     });
     expect(await call("PUT", topic, { body: { partitions: 3 } })).toMatchObject({ status: 200 });
     const limits = { maxLength: 10, retentionMs: 60_000 };

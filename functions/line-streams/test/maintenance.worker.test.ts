@@ -149,6 +149,8 @@ describe("the monitor of a topic", () => {
   it("stops when its consumers are silent and hold nothing", async ({ expect }) => {
     const topic = await topicWithGroup({ visibilityMs: 1_000 });
     expect(await runDurableObjectAlarm(monitorOf(topic))).toBe(false);
+    // Turns the default retention off.
+    await call("PUT", topic, { body: { maxLength: 100 } });
     await call("POST", `${topic}/messages`, { body: { payload: 1 } });
     const [message] = (await poll(topic)).body.messages;
     await call("POST", `${topic}/groups/g/ack`, { body: { receipts: [message.receipt] } });

@@ -267,8 +267,7 @@ describe("a page that names a topic or a board", () => {
         edit(
           "src/line-streams.ts",
           (text) =>
-            line +
-            text.replace(/consumers(?:<Env>)?\(\{/, `consumers<Env>({ ...${alias}.handlers,`),
+            line + text.replace(/consumers(?:<Env>)?\(/, `consumers<Env>(${alias}.handlers, `),
         );
     }
     expect(await typeFaults()).toBe("");

@@ -6,6 +6,8 @@
  *
  * The first number is the version of this format. A script gets the text that the Worker has cached and compares it
  * with the stored one, so a Worker never acts on an outdated configuration.
+ *
+ * A revision begins with `DEFAULT_RETENTION_MARK`, unless its topic was created before format 22.
  */
 import { hash32 } from "../../kernel/encoding/hash32.ts";
 import { integer, MalformedReply } from "../../redis/reply.ts";
@@ -13,6 +15,10 @@ import { PARTITIONS_MAX } from "./limits.ts";
 
 /** Number of partitions of a topic that is created by its first message. */
 export const PARTITIONS_DEFAULT = 4;
+/** How long a topic without limits retains the messages that its groups have handled. */
+export const RETENTION_MS_DEFAULT = 86_400_000;
+/** No random ID contains it. */
+export const DEFAULT_RETENTION_MARK = ".";
 /** Maximum number of topics per tenant. */
 export const TOPICS_MAX = 10_000;
 
@@ -106,6 +112,11 @@ export function storedTopic(topic: Topic, definitionRevision: number): StoredTop
 
 export function hasLimits({ maxLength, retentionMs }: TopicLimits): boolean {
   return maxLength !== null || retentionMs !== null;
+}
+
+/** A topic from before format 22 retains all messages unless it has limits. */
+export function hasDefaultRetention(topic: Topic): boolean {
+  return !hasLimits(topic) && topic.revision.startsWith(DEFAULT_RETENTION_MARK);
 }
 
 export function limitDifferences(a: TopicLimits, b: TopicLimits): (keyof TopicLimits)[] {

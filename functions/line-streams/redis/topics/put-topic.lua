@@ -7,6 +7,7 @@
 -- KEYS[4..5]  delayed, messages; see ../delayed/append-due.lua. A deleted topic may have left them behind
 -- KEYS[6]     topic (hash, no TTL): `config`, and `g <group>` for each group
 -- KEYS[7..]   marks (hashes, no TTL), one per partition: a copy of `config` for producers. The first also has `defined`
+--             and `declared`
 -- ARGV[1]     topic name
 -- ARGV[2]     revision, chosen by the caller
 -- ARGV[3]     number of partitions
@@ -17,6 +18,7 @@
 -- ARGV[8]     'keep' to leave an existing topic unchanged; 'limits' to accept a different partition count, provided
 --             that the limits are unchanged
 -- ARGV[9]     revision of the definition, or 0 to neither compare nor change the stored one
+-- ARGV[10]    '1' for a push consumer, whose limits and revision always replace the stored ones
 --
 -- Returns { 'created' | 'changed' | 'unchanged' | 'differs' | 'same_revision', revision of its definition or 0,
 --   config } or { 'too_many' }; or, without any change, { 'expired', now }.
@@ -41,6 +43,7 @@ local topics_max = tonumber(ARGV[7])
 local mode = ARGV[8]
 local requested_text = ARGV[9]
 local requested_revision = tonumber(requested_text)
+local is_own = ARGV[10] == '1'
 
 local recorded = redis.call('GET', operation_key)
 if recorded then
@@ -52,18 +55,23 @@ if now > expires_at_ms then
 end
 
 local config = redis.call('HGET', topic_key, 'config')
-local defined_revision = config and redis.call('HGET', first_mark_key, 'defined') or '0'
-local is_newer = requested_revision > tonumber(defined_revision)
+local defined = config and redis.call('HMGET', first_mark_key, 'defined', 'declared') or {}
+local defined_revision = defined[1] or '0'
+local declared = defined[2] or ''
+local is_newer = is_own or requested_revision > tonumber(defined_revision)
 local result = 'unchanged'
 if config then
   local head, old_partitions, old_limits = string.match(config, '^(1 %S+ %S+) (%S+) (.*)$')
-  if mode == 'keep' or requested_revision > 0 and requested_revision < tonumber(defined_revision) then
+  if mode == 'keep' or not is_newer and requested_revision > 0 and requested_revision < tonumber(defined_revision) then
     result = 'unchanged'
   elseif old_partitions ~= partitions and (mode ~= 'limits' or old_limits ~= limits) then
     result = 'differs'
   elseif old_limits ~= limits and requested_revision > 0 and not is_newer then
-    result = 'same_revision'
+    result = declared == limits and 'unchanged' or 'same_revision'
   elseif old_limits ~= limits then
+    if requested_revision == 0 and defined_revision ~= '0' and declared == '' then
+      redis.call('HSET', first_mark_key, 'declared', old_limits)
+    end
     result, config = 'changed', table.concat({ head, old_partitions, limits }, ' ')
   end
 elseif redis.call('SCARD', topics_key) >= topics_max then
@@ -86,7 +94,7 @@ if result == 'created' then
 end
 -- Written after the limits: if only the revision were stored, a retry would be rejected.
 if is_newer and result ~= 'differs' then
-  redis.call('HSET', first_mark_key, 'defined', requested_text)
+  redis.call('HSET', first_mark_key, 'defined', requested_text, 'declared', '')
   defined_revision = requested_text
 end
 redis.pcall('SET', operation_key, result .. ' ' .. defined_revision .. ' ' .. config, 'PXAT', result_until_ms)

@@ -44,6 +44,7 @@ export const runPutTopic = defineScript<
     topicsMax: number,
     mode: PutMode,
     definitionRevision: number,
+    isOwn: number,
   ],
   PutTopicResult | Expired
 >(withClock(putSource), (reply) => {

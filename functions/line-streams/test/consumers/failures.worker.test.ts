@@ -24,6 +24,21 @@ describe("a handler in `consumers`", () => {
     for (const line of logged) expect(line).toContain('.g (tenant "test"): message');
   });
 
+  it("has failed if it returns a failed response, alone or among others", async ({ expect }) => {
+    const respond = (status: number) => new Response("body", { status });
+    const results = [respond(500), [respond(200), respond(404)], respond(201)];
+    for (const timeoutMs of [undefined, 60_000]) {
+      const { topic, seen, stats } = createConsumedTopic({
+        timeoutMs,
+        handle: ({ deliveries }) => results[deliveries - 1],
+      });
+      await topic.send(1);
+      await until(async () => seen.length > 0 && (await stats()).pending === 0);
+      expect(seen).toHaveLength(3);
+    }
+    expect(logged.join()).toContain("returned a response with status 404");
+  });
+
   it("is aborted after `timeoutMs`, which frees its slot and its key", async ({ expect }) => {
     const signals: AbortSignal[] = [];
     const errors: unknown[] = [];

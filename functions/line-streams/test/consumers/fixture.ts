@@ -9,7 +9,8 @@ import { claimLinesAbout, spyOnLog } from "../../../../local/testing/spy-on-log.
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { patterns } from "../../../library/patterns.ts";
 import type { HandlerOptions } from "../../consumers/handler-types.ts";
-import { type ConsumedMessage, consumers } from "../../consumers/index.ts";
+import { type ConsumedMessage, consumers, type Handlers } from "../../consumers/index.ts";
+import { declaredConsumers } from "../../consumers/registry.ts";
 import { createHttpCalls } from "../http-calls.ts";
 
 const http = createHttpCalls(exports.default, inject("apiKey"));
@@ -28,6 +29,12 @@ export function collectLog(): readonly string[] {
 /** Shorter than an announcement, at the end of which a message is fetched even without a wake-up. */
 const PATIENT = { timeout: 18_000, interval: 10 };
 export const until = (isSo: () => unknown) => vi.waitUntil(isSo, PATIENT);
+
+/** Replaces the topic's groups and settings, as a deployment does. */
+export function redeclare(name: string, groups: Handlers<object>[string] = {}): void {
+  declaredConsumers.delete(name);
+  consumers({ [name]: groups });
+}
 
 /** A new topic with the consumer `g`. */
 export function createConsumedTopic({

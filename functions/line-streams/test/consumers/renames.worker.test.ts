@@ -4,12 +4,12 @@ import { env } from "cloudflare:workers";
 import { beforeEach, describe, it } from "vitest";
 import { StreamMonitor } from "../../../../durable-objects/line-streams/stream-monitor.ts";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
-import { declaredGroups } from "../../../../shared/config/consumer-groups.ts";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
+import { inOtherIsolate } from "../../../../shared/testing/other-isolate.ts";
 import { patterns } from "../../../library/patterns.ts";
-import { type ConsumedMessage, consumers, type Handlers } from "../../consumers/index.ts";
+import type { ConsumedMessage, Handlers } from "../../consumers/index.ts";
 import type { ConsumerObject } from "../../consumers/schedule-wakeup.ts";
-import { call, createConsumedTopic, redis, until } from "./fixture.ts";
+import { call, createConsumedTopic, redeclare, redis, until } from "./fixture.ts";
 
 type Consumed = ReturnType<typeof createConsumedTopic>;
 
@@ -26,9 +26,7 @@ const warningsOf = ({ name }: Consumed) => lines.filter((line) => line.includes(
 
 /** Replaces the topic's groups, and restarts the object of the group `g`. */
 async function deploy({ name, object }: Consumed, groups: Handlers<object>[string] = {}) {
-  // A new deployment knows nothing of the old one's groups.
-  declaredGroups.delete(name);
-  consumers({ [name]: groups });
+  redeclare(name, groups);
   await runInDurableObject(object(), (_, state) => state.abort()).catch(() => {});
 }
 
@@ -104,27 +102,94 @@ describe("a group that the code no longer declares", () => {
   });
 });
 
-describe("a handler's group that is created", () => {
-  async function afterDeleting(path: (name: string) => string) {
-    const old = createConsumedTopic();
-    await old.topic.sendAll([{ payload: 1 }, { payload: 2 }]);
-    await until(async () => old.seen.length === 2 && (await isDrained(old)));
-    await old.endAnnouncement();
-    await until(async () => (await old.alarm()) === null);
-    await call("DELETE", path(old.name));
-    await old.topic.send(3);
-    await until(() => old.payloads().includes(3));
-    return old;
+describe("a new group", () => {
+  /** The group `g` has handled two messages, and one between them awaits its retry. */
+  async function withHistory() {
+    const old = createConsumedTopic({
+      retryMs: HOUR_MS,
+      onError() {},
+      handle: ({ payload }) => payload === "retried" && Promise.reject(new Error("Try again")),
+    });
+    await old.topic.sendAll(["before", "retried", "after"].map((payload) => ({ payload })));
+    await until(async () => {
+      const { pending, failing } = await old.stats();
+      return old.seen.length === 3 && pending === 1 && failing === 1;
+    });
+    const handled: string[] = [];
+    const handle = ({ payload, deliveries }: ConsumedMessage) =>
+      handled.push(`${payload} ${deliveries}`);
+    const statsOf = async (name: string) =>
+      (await old.topic.stats()).groups.find(({ group }) => group === name);
+    return { old, handled, handle, statsOf };
   }
 
-  it("is logged if it will repeat the topic's messages", async ({ expect }) => {
-    const old = await afterDeleting((name) => `${name}/groups/g`);
-    expect(warningsOf(old)).toEqual([expect.stringContaining("already holds messages (3)")]);
+  it.for([false, true])(
+    "continues where a removed one has stopped (ordered: %s)",
+    async (ordered, { expect }) => {
+      const { old, handled, handle, statsOf } = await withHistory();
+      await deploy(old, { renamed: { handle, ordered } });
+      await old.topic.send("new");
+      const renamed = old.topic.group("renamed");
+      const inFlight = (await renamed.inFlight()).messages.find(
+        ({ payload }) => payload === "retried",
+      );
+      expect(inFlight?.nextAttemptAt).toBeGreaterThan(Date.now() + HOUR_MS / 2);
+      if (inFlight) await renamed.retryNow(inFlight);
+      await until(async () => handled.length >= 2 && (await statsOf("renamed"))?.pending === 0);
+      expect(handled.sort()).toEqual(["new 1", "retried 2"]);
+      expect(await statsOf("renamed")).toMatchObject({ lag: 0, consumers: [{ pending: 0 }] });
+      expect(await statsOf("g")).toMatchObject({ lag: 1, pending: 1 });
+    },
+  );
+
+  it("stays paused if the removed one was", async ({ expect }) => {
+    const { old, handle, statsOf } = await withHistory();
+    await old.topic.group("g").pause();
+    await deploy(old, { renamed: handle });
+    await old.topic.send("new");
+    expect((await statsOf("renamed"))?.pausedAt).toBe((await statsOf("g"))?.pausedAt ?? 0);
   });
 
-  it("is not logged on a new or recreated topic", async ({ expect }) => {
-    expect(warningsOf(await afterDeleting((name) => name))).toEqual([]);
+  it.for(["with `from`", "beside the others"])("gets all messages %s", async (kind, { expect }) => {
+    const { old, handled, handle } = await withHistory();
+    await call("PUT", `${old.name}/groups/external`, { body: { from: "latest" } });
+    await deploy(
+      old,
+      kind === "with `from`" ? { added: { handle, from: "earliest" } } : { g() {}, added: handle },
+    );
+    await old.topic.send("new");
+    await expect.poll(() => handled.sort()).toEqual(["after 1", "before 1", "new 1", "retried 1"]);
   });
+
+  it("waits while it could replace several, and loses no message", async ({ expect }) => {
+    const errors = spyOnLog("error").mockImplementation(() => {});
+    const { old, handled, handle, statsOf } = await withHistory();
+    await deploy(old, { g() {}, other() {} });
+    await old.topic.send("both");
+    await until(async () => {
+      const { lag, pending } = (await statsOf("other")) ?? {};
+      return lag === 0 && pending === 0;
+    });
+    await deploy(old, { renamed: handle });
+    await runInDurableObject(
+      env.STREAM_MONITOR.getByName(`${env.INSTANCE}/test/${old.name}/other`),
+      (_, state) => state.abort(),
+    ).catch(() => {});
+    await old.topic.send("waiting");
+    await until(() => errors.mock.calls.join().includes("could replace any of g, other"));
+    expect(await statsOf("renamed")).toBeUndefined();
+    await old.topic.group("g").destroy();
+    await old.topic.send("new");
+    await expect.poll(() => handled.sort()).toEqual(["new 1", "waiting 1"]);
+  });
+});
+
+it("a removed group does not fail sends, and is not woken by them", async ({ expect }) => {
+  const old = await withDelayedMessage();
+  await deploy(old);
+  await runOut(old);
+  await old.topicIn(inOtherIsolate(env)).send("new");
+  expect(await old.alarm()).toBeNull();
 });
 
 describe("a send that creates a topic", () => {
@@ -143,41 +208,6 @@ describe("a send that creates a topic", () => {
 });
 
 describe("the manual's steps", () => {
-  it("rename a group, and repeat only what is sent while both are declared", async ({ expect }) => {
-    const handled: unknown[] = [];
-    const handle = ({ payload, deliveries }: ConsumedMessage) => {
-      if (payload === "retried" && deliveries === 1) throw new Error("Try again");
-      handled.push(payload);
-    };
-    const old = createConsumedTopic({
-      handle,
-      retryMs: HOUR_MS,
-      onError: () => handled.push("failed"),
-    });
-    await old.topic.sendAll([{ payload: "before" }, { payload: "retried" }]);
-    await old.topic.send("later", { delayMs: HOUR_MS });
-    await until(async () => handled.length === 2 && (await old.stats()).pending === 1);
-
-    const renamed = { handle, from: "latest" } as const;
-    await deploy(old, { g: handle, renamed });
-    // A deployed isolate has not announced any send yet, unlike this one.
-    await announce(
-      old,
-      "renamed",
-      env.STREAM_MONITOR.getByName(`${env.INSTANCE}/test/${old.name}/renamed`),
-    );
-    await old.expireDeliveries();
-    await old.topic.send("both");
-    await until(() => isDrained(old));
-
-    await deploy(old, { renamed });
-    await old.topic.group("g").destroy();
-    await makeDelayedDue(old, "renamed");
-    await until(() => handled.length === 6);
-    expect(handled.sort()).toEqual(["before", "both", "both", "failed", "later", "retried"]);
-    expect((await old.topic.stats()).groups).toMatchObject([{ group: "renamed" }]);
-  });
-
   it("rename a topic, without a repeat or a warning", async ({ expect }) => {
     const old = await withDelayedMessage();
     const renamed = createConsumedTopic();
@@ -191,19 +221,4 @@ describe("the manual's steps", () => {
     expect([old.payloads(), renamed.payloads(), warningsOf(old)]).toEqual([["later"], ["new"], []]);
     await expect(old.topic.stats()).rejects.toMatchObject({ code: "no_such_topic" });
   });
-});
-
-it("a second consumers() warns once about the groups that it drops, and about nothing else", ({
-  expect,
-}) => {
-  const consumed = createConsumedTopic();
-  const handle = () => {};
-  consumers({ [consumed.name]: { g: handle, emails: handle } });
-  consumers({ [`${consumed.name}-other`]: { billing: handle } });
-  expect(warningsOf(consumed)).toEqual([]);
-  for (const _reload of [1, 2]) {
-    consumers({ [consumed.name]: { g: handle, emails: handle, billing: handle } });
-    consumers({ [consumed.name]: { billing: handle } });
-  }
-  expect(warningsOf(consumed)).toEqual([expect.stringContaining("no longer run: g, emails.")]);
 });

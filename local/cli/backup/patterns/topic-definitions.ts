@@ -102,17 +102,35 @@ async function exportTopic(
   if (getRejection(stored.error ?? stats.error) !== null) return [];
   const backlog = stats.data && describeBacklog(stats.data);
   if (backlog) log?.(`The messages of the topic ${topic} are not exported: ${backlog}.`);
-  const { partitions, maxLength, retentionMs, definitionRevision } = stored.data ?? {};
+  const { partitions, maxLength, isRetentionDefault } = stored.data ?? {};
+  const retentionMs = isRetentionDefault ? null : stored.data?.retentionMs;
   const limits = { maxLength: maxLength ?? undefined, retentionMs: retentionMs ?? undefined };
-  const lines = [JSON.stringify({ topic, partitions, ...limits, definitionRevision })];
+  const lines = [
+    JSON.stringify({ topic, partitions, ...limits, definitionRevision: revisionOf(stored.data) }),
+  ];
   for (const { group } of stats.data?.groups ?? []) {
     const route = "GET /line-streams/topics/{topic}/groups/{group}";
     const { data, error } = await client.request(route, { path: { topic, group } });
     if (getRejection(error) !== null || data === undefined) continue;
     const createdAt = data.from === "latest" ? data.createdAt : undefined;
-    lines.push(JSON.stringify({ ...data, createdAt }));
+    lines.push(
+      JSON.stringify({
+        ...data,
+        createdAt,
+        definitionRevision: revisionOf(data),
+        isOverridden: undefined,
+      }),
+    );
   }
   return lines;
+}
+
+/** An operator's change is exported without a revision, or the app's own definition would conflict with it once restored. */
+function revisionOf(stored?: {
+  readonly definitionRevision?: number;
+  readonly isOverridden?: boolean;
+}) {
+  return stored?.isOverridden ? undefined : stored?.definitionRevision;
 }
 
 /** Summarizes the backlog, such as `2 waiting, 1 delayed`. Empty if the groups have processed all messages. */
@@ -198,6 +216,7 @@ async function putGroup(
     group = "",
     definitionRevision,
     createdAt: _,
+    isOverridden: __,
     ...settings
   } = (isNewer && stored) || line;
   const body = { ...settings, ...(stored && { from: stored.from }) } as unknown as GroupBody;

@@ -29,6 +29,18 @@ export interface WatchdogOptions extends LoggedGroup {
 
 type HandlerCall = (signal: AbortSignal) => unknown;
 
+/** `fetch` resolves for any status, so a handler that ends with it, or with `Promise.all` of it, does not throw. */
+function throwIfFailed(result: unknown): void {
+  const failed = [result]
+    .flat()
+    .filter((one) => one instanceof Response)
+    .filter(({ ok }) => !ok);
+  // An unread body keeps its connection open.
+  for (const { body } of failed) body?.cancel().catch(() => {});
+  if (failed[0])
+    throw new Error(`The handler returned a response with status ${failed[0].status}.`);
+}
+
 export class Watchdog {
   readonly #options: WatchdogOptions;
   #runningCount = 0;
@@ -53,7 +65,7 @@ export class Watchdog {
     this.#stallTimer = setTimeout(() => this.#warn(), this.#options.stalledMs);
     this.#runningCount += 1;
     try {
-      await call(signal);
+      throwIfFailed(await call(signal));
     } finally {
       this.#runningCount -= 1;
       if (this.#runningCount === 0) clearTimeout(this.#stallTimer);
@@ -88,7 +100,7 @@ export async function runWithTimeout(
     }, timeoutMs);
   });
   try {
-    await Promise.race([timeout, call(controller.signal)]);
+    throwIfFailed(await Promise.race([timeout, call(controller.signal)]));
   } finally {
     if (timer !== undefined) clearTimeout(timer);
     unlisten();
