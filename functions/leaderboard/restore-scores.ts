@@ -31,6 +31,8 @@ export const RESTORE_MODES = ["set", "keep", "best", "add"] as const;
 export interface RestoreOptions {
   /** Default: `set`. */
   readonly mode?: (typeof RESTORE_MODES)[number] | undefined;
+  /** Restores a single score only if the member has this one, or none if it is null. */
+  readonly ifScore?: number | null | undefined;
   /** Acts as an idempotency key. Without it, a retried `add` is counted again. */
   readonly requestId?: string | undefined;
 }
@@ -48,7 +50,7 @@ export async function restoreScores(
   name: string,
   submissions: readonly Submission[],
   period: PeriodRef | null,
-  { mode = "set", requestId }: RestoreOptions = {},
+  { mode = "set", ifScore, requestId }: RestoreOptions = {},
 ): Promise<RestoreResult> {
   const keys = boardKeys(context.space, name);
   const caller = requestId === undefined ? null : { idempotencyKey: requestId, scope: "restore" };
@@ -74,6 +76,7 @@ export async function restoreScores(
           board,
           day,
           mode,
+          ifScore,
           rankings: [ranking],
           otherRankingIds: otherRankingIds(board, day, [ranking]),
           submissions,

@@ -184,6 +184,7 @@ export const RESTORE = {
   problems: {
     404: ["no_such_board"],
     409: ["board_full", "metadata_full"],
+    412: ["score_changed"],
     413: ["too_large"],
     422: ["score_range", "no_such_window", "no_such_period", "idempotency_mismatch"],
     ...STORE_PROBLEMS,

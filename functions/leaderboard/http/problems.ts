@@ -81,6 +81,15 @@ export const reject = defineProblems({
     title: "Metadata full",
     detail: `The board's metadata has reached the store's size limit, which is ${BOARD_METADATA_MB_MAX} MB on Upstash. Submit the score without metadata, or shrink the metadata of other members.`,
   },
+  // @error score_changed: The member's score is not the `ifScore` of a restore. Read it again, and retry if your change
+  //   still applies.
+  score_changed: {
+    status: 412,
+    title: "Score changed",
+    detail:
+      "The member's score is not ifScore. Read it again, and retry if your change still applies.",
+    outcome: "not_applied",
+  },
   // @error score_range: The score, or the total after an increment, is not a safe integer. Round it, or use a larger
   //   unit if it exceeds ±(2^53 − 1).
   score_range: {

@@ -174,6 +174,10 @@ export const RestoreBody = ScoresBody.extend({
     description:
       "For a member that has a score: `set` (default) replaces it, `keep` leaves it, `best` takes the better one, `add` adds to it",
   }),
+  ifScore: Score.nullable().optional().meta({
+    description:
+      "For one score with mode `set`: fails with `score_changed` unless the member has this score in the ranking, or already has the new one. `null` stands for no score",
+  }),
   requestId: Name.optional().meta({
     description: "For `add`: retries within a day are applied once, unless the board is reset",
   }),
@@ -182,6 +186,14 @@ export const RestoreBody = ScoresBody.extend({
     error: "must be sent together with window",
     path: ["endsAt"],
   })
+  .refine(
+    ({ ifScore, mode = "set", scores }) =>
+      ifScore === undefined || (mode === "set" && scores.length === 1),
+    {
+      error: "needs mode set, and exactly one score",
+      path: ["ifScore"],
+    },
+  )
   .refine(({ mode, requestId }) => mode !== "add" || requestId !== undefined, {
     error: "is missing",
     path: ["requestId"],

@@ -46,6 +46,8 @@ export interface SubmitCall {
   readonly day: number;
   /** `keep` and `add` are for restores, and leave stored metadata unchanged. */
   readonly mode: Mode | "keep" | "add";
+  /** The score that the member must have in the first ranking, or null for none. */
+  readonly ifScore?: number | null | undefined;
   /** The rankings to update. The result describes the first ranking. */
   readonly rankings: readonly Ranking[];
   /** The ids of the board's other retained rankings, which are not updated. */
@@ -84,7 +86,7 @@ export async function sendSubmit(
       operation.fingerprint,
       operation.nonce,
       formatDaySpan(day, board.timeZone),
-      call.mode,
+      formatMode(call),
       board.tie,
       board.rankMode,
       call.membersMax,
@@ -102,6 +104,11 @@ export async function sendSubmit(
   if (reply.kind !== "adopted") return reply;
   call.onAdopted?.(reply.board);
   return reply.outcome;
+}
+
+function formatMode({ mode, ifScore, board }: SubmitCall): string {
+  if (ifScore === undefined) return mode;
+  return `${mode} ${ifScore === null ? "n" : flipForOrder(ifScore, board.order)}`;
 }
 
 const runSubmit = defineScript<
@@ -152,6 +159,7 @@ export interface SubmitResult {
  *
  *     done <order> <applied> <previous or n> <score> <rank> <total>;...
  *     score_range <index>
+ *     score_changed
  *     board_full
  *     board_full metadata
  *
@@ -162,6 +170,8 @@ export type StoredResult =
   | { readonly kind: "done"; readonly results: readonly SubmitResult[] }
   /** An increment would take the score out of range. `index` identifies that submission. */
   | { readonly kind: "score_range"; readonly index: number }
+  /** The member's score is not `ifScore`. */
+  | { readonly kind: "score_changed" }
   | { readonly kind: "board_full" }
   /** The store has no room for more metadata of this board. */
   | { readonly kind: "metadata_full" };
@@ -170,6 +180,7 @@ export type StoredResult =
 export function parseStoredResult(text: string): StoredResult {
   const [kind, detail, ...rest] = text.split(" ");
   if (kind === "board_full") return { kind: detail === "metadata" ? "metadata_full" : kind };
+  if (kind === "score_changed") return { kind };
   if (kind === "score_range") return { kind, index: integer(detail) };
   if (kind !== "done" || (detail !== "desc" && detail !== "asc")) throw new MalformedReply();
   const results = rest.join(" ").split(";");

@@ -15,7 +15,8 @@
 -- ARGV[6]     nonce: unique to this request, so that a retry recognizes its own result
 -- ARGV[7]     the current day according to the Worker: `<from_ms> <until_ms>`
 -- ARGV[8]     mode: how a score combines with the existing one: 'best', 'set' or 'increment'. Restores also use 'keep',
---             which leaves an existing score alone, and 'add', which increments. Neither replaces stored metadata
+--             which leaves an existing score alone, and 'add', which increments. Neither replaces stored metadata.
+--             A conditional restore appends the stored score that the member must have: 'set 120', or 'set n' for none
 -- ARGV[9]     tie: how equal scores are ordered
 -- ARGV[10]    rank mode: 'ordinal', 'competition' or 'dense'
 -- ARGV[11]    members_max
@@ -53,6 +54,7 @@ local function decode_submit()
     submissions[#submissions + 1] = { member = member, score = tonumber(score), metadata = metadata }
   end
   local day_from_ms, day_until_ms = string.match(ARGV[7], '(%d+) (%d+)')
+  local mode, expected_score = string.match(ARGV[8], '(%S+) ?(%S*)')
   return {
     operation_key = KEYS[1],
     board_key = KEYS[2],
@@ -67,7 +69,8 @@ local function decode_submit()
     nonce = ARGV[6],
     day_from_ms = tonumber(day_from_ms),
     day_until_ms = tonumber(day_until_ms),
-    mode = ARGV[8],
+    mode = mode,
+    expected_score = expected_score,
     tie = ARGV[9],
     rank_mode = rank_mode,
     members_max = tonumber(ARGV[11]),
@@ -92,6 +95,14 @@ local function should_store_metadata(submit, submission, previous, score)
     return redis.call('HEXISTS', submit.metadata_key, submission.member) == 0
   end
   return is_applied(submit, previous, score)
+end
+
+-- A member that already has the new score meets the condition, so that the caller can retry.
+local function meets_condition(submit, submission, previous)
+  if submit.expected_score == '' or previous == submission.score then
+    return true
+  end
+  return submit.expected_score == (previous and format_integer(previous) or 'n')
 end
 
 local function format_result(submit, previous, score, rank, total)
@@ -133,6 +144,9 @@ return all_or_nothing(submit, function()
   for n, submission in ipairs(submit.submissions) do
     local member = members[submission.member]
     local previous = member.scores[all_time.id]
+    if not meets_condition(submit, submission, previous) then
+      return nil, 'score_changed'
+    end
     if not previous and total >= submit.members_max then
       return nil, 'board_full'
     end

@@ -102,12 +102,41 @@ describe("entries restored from a backup", () => {
     expect(daily.body.entries).toMatchObject([{ member: "ann", score: 2 }]);
   });
 
+  it.for([
+    { order: "desc", tie: "earliest" },
+    { order: "asc", tie: "member" },
+  ] as const)("replace only the score in ifScore: $order, $tie", async (definition, { expect }) => {
+    const board = await newBoard(definition);
+    const steps = [
+      { ifScore: 0, score: 5, status: 412 },
+      { ifScore: null, score: 5, status: 204 },
+      // A retry, whose first attempt was applied.
+      { ifScore: null, score: 5, status: 204 },
+      { ifScore: null, score: 6, status: 412 },
+      { ifScore: 5, score: 0, status: 204 },
+      { ifScore: 0, score: Number.MAX_SAFE_INTEGER, status: 204 },
+      { ifScore: Number.MAX_SAFE_INTEGER, score: 7, status: 204 },
+      { ifScore: -7, score: 8, status: 412 },
+    ];
+    for (const { ifScore, score, status } of steps) {
+      const body = { scores: [{ member: "ann", score }], ifScore };
+      expect(
+        (await call("POST", `${board}/restore`, { body })).status,
+        `${ifScore} to ${score}`,
+      ).toBe(status);
+    }
+    expect((await call("GET", `${board}/top`)).body.entries).toMatchObject([{ score: 7 }]);
+  });
+
   it("are rejected with the exact reason", async ({ expect }) => {
     const board = await newBoard({ windows: ["daily"] });
     const scores = [{ member: "ann", score: 5 }];
     const refusals: [object | string, number, string, string?][] = [
       [{ scores, endsAt: 1 }, 400, "bad_body", "body.endsAt"],
       [{ scores, window: "daily" }, 400, "bad_body", "body.endsAt"],
+      [{ scores, ifScore: 1 }, 412, "score_changed"],
+      [{ scores, ifScore: 1, mode: "best" }, 400, "bad_body", "body.ifScore"],
+      [{ scores: [...scores, ...scores], ifScore: 1 }, 400, "bad_body", "body.ifScore"],
       [{ scores: [] }, 400, "bad_body", "body.scores"],
       [{ scores, window: "daily", endsAt: 86_400_000 }, 422, "no_such_period"],
       [{ scores, window: "weekly", endsAt: 86_400_000 }, 422, "no_such_window"],
