@@ -106,7 +106,7 @@ export function mayLoseWrites({ replica, failure, sinceMs, slots }: RiskOfLoss):
   const writes =
     sinceMs > NO_WRITE_MS
       ? "all of the shard's writes"
-      : `the writes of the last ${Math.ceil(sinceMs / 1_000)} s`;
+      : `any write after its newest one, which is ${Math.ceil(sinceMs / 1_000)} s old`;
   const moved = slots === 0 ? "" : `, and all keys of ${slots} slots that had moved to the shard`;
   const alternative =
     failure === null

@@ -40,6 +40,7 @@ export const ShardsReply = z.object({
       replicas: z.array(StoreState.extend({ id: z.string() })),
     }),
   ),
+  unused: z.array(Name).meta({ description: "The shards in REDIS_SHARDS that can be added" }),
 });
 
 export const LocateQuery = z.strictObject({ key: Key });

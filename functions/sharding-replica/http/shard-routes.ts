@@ -47,7 +47,13 @@ export const shardRoutes = [
         ...state,
       })),
     }));
-    return json({ epoch: overview.map.epoch, slots: overview.map.owners.length, shards }, 200);
+    const unused = (call.deps.config.redisShards ?? [])
+      .map(({ id }) => id)
+      .filter((id) => shards.every((shard) => shard.id !== id || shard.state === "out"));
+    return json(
+      { epoch: overview.map.epoch, slots: overview.map.owners.length, shards, unused },
+      200,
+    );
   }),
   endpoint("GET /shards/locate", LOCATE, async (call) => {
     const context = createContext(call);

@@ -267,7 +267,7 @@ describe("a promotion beside a broken primary", () => {
       code: "may_lose_writes",
       outcome: "not_applied",
       detail: expect.stringMatching(
-        new RegExp(`^The primary ${reason}.*the writes of the last \\d+ s.*acceptLoss`),
+        new RegExp(`^The primary ${reason}.*after its newest one, which is \\d+ s old.*acceptLoss`),
       ),
     });
     expect(await mapEpoch()).toBe(epoch);
