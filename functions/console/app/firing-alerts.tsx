@@ -1,6 +1,7 @@
 /** @module The Worker's firing alerts, above every section of the `console` command's page. */
-import { originalName } from "../../../shared/client/methods/stored-name.ts";
+
 import type { AlertingGroup, ConsoleAlert, ConsoleTarget } from "../../../shared/tooling.ts";
+import { displayName } from "../view/data/display-name.ts";
 import { linkTo } from "./hash-route.ts";
 import { linkToTenant } from "./tenant-picker.tsx";
 
@@ -12,7 +13,7 @@ interface FiringAlertsProps {
 export function FiringAlerts({ alerts, target }: FiringAlertsProps) {
   if (alerts.length === 0) return null;
   const describe = ({ tenant, topic, group }: AlertingGroup) => {
-    const text = `Tenant ${tenant}, topic ${originalName(topic) ?? topic}, group ${originalName(group) ?? group}`;
+    const text = `Tenant ${tenant}, topic ${displayName(topic)}, group ${displayName(group)}`;
     const route = ["line-streams", "data", topic, group];
     const href =
       tenant === target.tenant

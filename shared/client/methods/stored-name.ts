@@ -82,7 +82,7 @@ function escapeCharacter(character: string): string {
 }
 
 /** The longest cache id that the service stores as it is. */
-const ID_BYTES_MAX = 256;
+export const ID_BYTES_MAX = 256;
 /** The character class matches control characters and lone surrogates. Bundlers rewrite `\p{…}` for old browsers. */
 const UNSTORABLE_ID = /^\.\.?$|[^ -~\xa0-\ud7ff\ue000-\u{10ffff}]/u;
 

@@ -5,12 +5,12 @@
 
 import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
-import { originalName } from "../../../../shared/client/methods/stored-name.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Action } from "../../view/action-button.tsx";
 import { Browser } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
+import { displayName } from "../../view/data/display-name.ts";
 import { Keys } from "../../view/data/keys.tsx";
 import { Facts, Fold, formatCount, Table } from "../../view/data/layout-parts.tsx";
 import { useScope } from "../../view/data/viewed-target.ts";
@@ -47,7 +47,7 @@ export function Data({ kv }: DataProps) {
             kv={kv}
             of={STORE}
             store={store}
-            placement={() => `in the Durable Object of ${originalName(store) ?? store}.`}
+            placement={() => `in the Durable Object of ${displayName(store)}.`}
           />
           <Fold title="Size, compaction and corruption">
             <Health kv={kv} store={store} />
@@ -71,11 +71,12 @@ function Health({ kv, store }: StoreProps) {
           label="Flush the memtable"
           scope="admin"
           run={() => kv.request(`POST ${STORE}/flush`, { path })}
+          done="The memtable is flushed."
         />
         <Command
           label="Compact all tables"
           scope="admin"
-          description={`All tables of ${store} are rewritten. This reclaims the space of deleted and overwritten values, and loses nothing. Requests are still served, but may be slower until it finishes.`}
+          description={`All tables of ${displayName(store)} are rewritten. This reclaims the space of deleted and overwritten values, and loses nothing. Requests are still served, but may be slower until it finishes.`}
           run={() => compact(false)}
           done="Started."
         />
@@ -86,8 +87,9 @@ function Health({ kv, store }: StoreProps) {
           label="Drop the corrupt data"
           scope="admin"
           isHarmful
-          description={`${store} continues without the corrupt data. Affected keys revert to their previous value or disappear, and deleted keys may reappear. This cannot be undone.`}
+          description={`${displayName(store)} continues without the corrupt data. Affected keys revert to their previous value or disappear, and deleted keys may reappear. This cannot be undone.`}
           run={() => compact(true)}
+          done="Started."
         />
       </Fold>
     </>

@@ -1,7 +1,8 @@
 /** @module The messages that a store's batches have committed, and that are not in their topics yet. */
-import { originalName } from "../../../../shared/client/methods/stored-name.ts";
+
 import type { DataProps } from "../../app/panels.ts";
 import { Loaded } from "../../view/data/data-loader.tsx";
+import { displayName } from "../../view/data/display-name.ts";
 import { formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { formatDuration } from "../../view/format.ts";
 
@@ -41,7 +42,7 @@ export function Outbox({ kv, store }: Pick<DataProps, "kv"> & { readonly store: 
               title="Unsent messages"
               rows={rows}
               columns={{
-                Topic: ({ topic }) => originalName(topic) ?? topic,
+                Topic: ({ topic }) => displayName(topic),
                 Messages: ({ messages }) => messages,
                 "Waiting since": ({ sinceMs, oldestMs }) =>
                   `${formatTime(sinceMs)} (${formatDuration(oldestMs)})`,

@@ -2,16 +2,19 @@
  * @module
  * The cache's data view: cached values, items in Postgres, and statistics.
  */
+
 import { useContext } from "preact/hooks";
-import { storedCacheId } from "../../../../shared/client/methods/stored-name.ts";
+import { ID_BYTES_MAX, storedCacheId } from "../../../../shared/client/methods/stored-name.ts";
 import { linkTo } from "../../app/hash-route.ts";
 import type { DataProps } from "../../app/panels.ts";
-import { Browser } from "../../view/data/browser.tsx";
+import { Browser, type ListEntry } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
+import { throwOnConflict } from "../../view/data/conflicts.ts";
 import { Loaded } from "../../view/data/data-loader.tsx";
+import { displayName } from "../../view/data/display-name.ts";
 import { parseJsonInput } from "../../view/data/format-value.ts";
 import { Facts, Fold } from "../../view/data/layout-parts.tsx";
-import { throwOnConflict, toValue, ValueEditor } from "../../view/data/value-editor.tsx";
+import { toValue, ValueEditor } from "../../view/data/value-editor.tsx";
 import { ViewedTarget } from "../../view/data/viewed-target.ts";
 
 const ITEM = "/cache-aside/items/{id}";
@@ -120,6 +123,7 @@ function Item({ kv, id }: Pick<DataProps, "kv"> & { readonly id: string }) {
           <Command
             label="Reload from Postgres"
             run={() => kv.request("POST /cache-aside/invalidate", { body: { ids: [id] } })}
+            done="The cached copy is invalidated."
           />
         </ValueEditor>
       )}
@@ -134,19 +138,30 @@ function peek(kv: DataProps["kv"], id: string) {
   return kv.request("GET /cache-aside/loaded/{id}", { path: { id }, query: { peek: "true" } });
 }
 
+/** Only an ID that the service cannot store is escaped, and then padded with `=`. */
+function displayCacheId(id: string): string {
+  return id.length > ID_BYTES_MAX ? displayName(id) : id;
+}
+
+function toCachedEntry(name: string): ListEntry {
+  const label = displayCacheId(name);
+  return { name, label, alias: label };
+}
+
 /** Lists the values that `kv.cached` has stored. */
 function CachedValues({ kv }: KvProps) {
   const lookUp = async (id: string) => {
     const name = await storedCacheId(id);
     const { data, error } = await peek(kv, name);
-    return data === undefined || data.grant === null ? { error } : { data: { name } };
+    return data === undefined || data.grant === null ? { error } : { data: toCachedEntry(name) };
   };
   return (
     <Browser
       title="Cached values"
       about="The values that kv.cached has stored. Choose one to read or invalidate it."
       load={({ prefix: _, ...query }) => kv.request("GET /cache-aside/loaded", { query })}
-      entries={({ ids }) => ids.toSorted().map((name) => ({ name }))}
+      entries={({ ids }) => ids.toSorted().map(toCachedEntry)}
+      headingOf={displayCacheId}
       lookUp={lookUp}
       under="cached"
       isExpensive

@@ -77,6 +77,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
                 isHarmful
                 description={`The ring copies all data of ${id} to other nodes and then stops using it. Reads and writes continue.`}
                 run={() => kv.request("DELETE /coordinator-ring/nodes/{id}", { path: { id } })}
+                done={`The ring is removing ${id}.`}
               />
             )}
           />
@@ -88,6 +89,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
               run={(text) =>
                 kv.request("POST /coordinator-ring/nodes", { body: { id: text("id").trim() } })
               }
+              done="The ring is adding the node."
             />
             {lost > 0 && (
               <Command
@@ -98,6 +100,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
                 run={() =>
                   kv.request("POST /coordinator-ring/recover", { body: { acceptLoss: true } })
                 }
+                done="The loss is accepted."
               />
             )}
           </div>

@@ -2,14 +2,16 @@
  * @module
  * The locks' data view: spaces, holders, waiters and forced releases.
  */
+
 import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
+import { checkUnchanged } from "../../view/data/conflicts.ts";
 import { Loaded } from "../../view/data/data-loader.tsx";
+import { displayName } from "../../view/data/display-name.ts";
 import { Fold, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { loadLatest } from "../../view/data/log-tail.ts";
 import { formatDuration } from "../../view/format.ts";
-import { unwrap } from "../../view/unwrap.ts";
 
 const SPACE = "/distributed-lock/{space}";
 const EXTERNAL_HOLDER_LABEL = "another Redlock client";
@@ -55,7 +57,7 @@ export function Data({ kv }: DataProps) {
                   rows={rows}
                   columns={{
                     When: ({ at }) => formatTime(at),
-                    Lock: ({ lock }) => lock,
+                    Lock: ({ lock }) => displayName(lock),
                     Holder: ({ holder }) => holder ?? EXTERNAL_HOLDER_LABEL,
                     "API key": ({ byKey }) => byKey,
                   }}
@@ -71,12 +73,15 @@ export function Data({ kv }: DataProps) {
 
 function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" | "name", string>>) {
   const { name } = path;
+  const shownName = displayName(name);
   const read = () => kv.request(`GET ${SPACE}/locks/{name}`, { path });
   const forceRelease = async (shownFence: number) => {
-    const { state, fence } = await unwrap(read());
-    if (state === "free" || fence === shownFence)
-      return kv.request(`DELETE ${SPACE}/locks/{name}`, { path });
-    throw new Error("The lock has a new holder and was not released. Cancel to see who holds it.");
+    await checkUnchanged(
+      "this lock",
+      read(),
+      ({ state, fence }) => state !== "free" && fence === shownFence,
+    );
+    return kv.request(`DELETE ${SPACE}/locks/{name}`, { path });
   };
   // The listing has one row per holder, and the exact name sorts before all longer names with that prefix.
   const holders = () =>
@@ -95,7 +100,7 @@ function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" |
             <Loaded load={holders}>
               {({ locks }) => (
                 <Table
-                  title={`Holders of ${name}`}
+                  title={`Holders of ${shownName}`}
                   rows={locks.filter(({ lock }) => lock === name)}
                   empty={`It is held by ${holder ?? EXTERNAL_HOLDER_LABEL} for another ${formatDuration(expiresInMs)}.`}
                   columns={{
@@ -108,7 +113,7 @@ function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" |
             </Loaded>
           )}
           <Table
-            title={`Waiters for ${name}`}
+            title={`Waiters for ${shownName}`}
             rows={waiters}
             empty="Nobody is waiting."
             columns={{
@@ -122,8 +127,9 @@ function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" |
               label="Force release"
               scope="admin"
               isHarmful
-              description={`The holder of ${name} loses it immediately, but finds out only at its next heartbeat. Until then, only the fencing token stops it from writing. ${waiters[0]?.owner ?? "The next caller"} gets the lock. This cannot be undone.`}
+              description={`The holder of ${shownName} loses it immediately, but finds out only at its next heartbeat. Until then, only the fencing token stops it from writing. ${waiters[0]?.owner ?? "The next caller"} gets the lock. This cannot be undone.`}
               run={() => forceRelease(fence)}
+              done={`${shownName} is released.`}
             />
           )}
         </>

@@ -9,7 +9,9 @@ import { linkTo } from "../../app/hash-route.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Browser, type ListEntry } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
-import { Loaded } from "../../view/data/data-loader.tsx";
+import { checkUnchanged, describeConflict, throwOnConflict } from "../../view/data/conflicts.ts";
+import { Loaded, type LoadResult } from "../../view/data/data-loader.tsx";
+import { displayName } from "../../view/data/display-name.ts";
 import { parseJsonInput } from "../../view/data/format-value.ts";
 import { Fold, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { formatDuration } from "../../view/format.ts";
@@ -84,6 +86,7 @@ function StoredBoard({
   found,
 }: Pick<DataProps, "kv" | "at"> & { readonly found: Board }) {
   const { board, windows, order, mode } = found;
+  const name = displayName(board);
   const rankings = listRankings(found);
   const ranking = rankings.find(({ id }) => id === rankingId) ?? ALL_TIME;
   const [path, { query }] = [{ board }, ranking];
@@ -148,15 +151,17 @@ function StoredBoard({
             label="Remove all entries"
             scope="admin"
             isHarmful
-            description={`All scores on ${board} are removed from all rankings. This cannot be undone. The board remains and accepts new scores.`}
+            description={`All scores on ${name} are removed from all rankings. This cannot be undone. The board remains and accepts new scores.`}
             run={() => kv.request(`POST ${BOARD}/reset`, { path })}
+            done={`${name} is empty.`}
           />
           <Command
-            label={`Delete ${board}`}
+            label={`Delete ${name}`}
             scope="admin"
             isHarmful
-            description={`The board ${board} is deleted with all its entries. This cannot be undone. Submissions are rejected until it is created again.`}
+            description={`The board ${name} is deleted with all its entries. This cannot be undone. Submissions are rejected until it is created again.`}
             run={() => kv.request(`DELETE ${BOARD}`, { path })}
+            done={`${name} is deleted.`}
             closes
           />
         </div>
@@ -171,51 +176,79 @@ function toListEntry({ member, rank, score, metadata }: Entries[number]): ListEn
 
 type MemberProps = RankingProps & { readonly member: string };
 
+interface Neighbours {
+  /** Empty if the member has no score in the ranking. */
+  readonly entries: Entries;
+  readonly endsAt?: number | undefined;
+}
+
+async function readNeighbours(props: MemberProps): Promise<LoadResult<Neighbours>> {
+  const {
+    kv,
+    path,
+    member,
+    ranking: { query },
+  } = props;
+  const around = await kv.request(`GET ${BOARD}/members/{member}/around`, {
+    path: { ...path, member },
+    query: { ...query, radius: 2 },
+  });
+  if (around.error?.code !== "no_such_member") return around;
+  const { data, error } = await kv.request(`GET ${BOARD}/top`, {
+    path,
+    query: { ...query, limit: 1 },
+  });
+  return { error, data: data && { entries: [], endsAt: data.endsAt } };
+}
+
 function Member(props: MemberProps) {
   const { kv, member } = props;
-  const { board } = props.path;
-  const { query } = props.ranking;
-  const path = { board, member };
+  const path = { ...props.path, member };
+  const findEntry = ({ entries }: Neighbours) => entries.find((one) => one.member === member);
+  const metadataOf = (neighbours: Neighbours) => JSON.stringify(findEntry(neighbours)?.metadata);
+  const changeMetadata = async (shown: Neighbours, json: string) => {
+    const body = { metadata: parseJsonInput(json) };
+    const isUnchanged = (now: Neighbours) => metadataOf(now) === metadataOf(shown);
+    await checkUnchanged("this metadata", readNeighbours(props), isUnchanged);
+    return kv.request(`PATCH ${BOARD}/members/{member}`, { path, body });
+  };
   return (
-    <Loaded
-      load={() =>
-        kv.request(`GET ${BOARD}/members/{member}/around`, { path, query: { ...query, radius: 2 } })
-      }
-    >
-      {({ entries, endsAt }) => (
-        <>
-          <div class="actions">
-            <SetScore
-              {...props}
-              score={entries.find((one) => one.member === member)?.score}
-              endsAt={endsAt}
-            />
-            <Command
-              label="Change the metadata"
-              fields={{
-                json: {
-                  label: `Metadata of ${member} (JSON)`,
-                  value: JSON.stringify(entries.find((one) => one.member === member)?.metadata),
-                },
-              }}
-              run={(text) =>
-                kv.request(`PATCH ${BOARD}/members/{member}`, {
-                  path,
-                  body: { metadata: parseJsonInput(text("json")) },
-                })
-              }
-            />
-            <Command
-              label="Remove"
-              isHarmful
-              description={`${member} is removed from all rankings of ${board}. This cannot be undone. A new submission puts the member back on the board.`}
-              run={() => kv.request(`DELETE ${BOARD}/members/{member}`, { path })}
-              closes
-            />
-          </div>
-          {renderRankTable(`${member} and its neighbours`, entries, member)}
-        </>
-      )}
+    <Loaded load={() => readNeighbours(props)}>
+      {(shown) => {
+        const score = findEntry(shown)?.score;
+        return (
+          <>
+            <div class="actions">
+              <SetScore {...props} score={score} endsAt={shown.endsAt} />
+              {score !== undefined && (
+                <>
+                  <Command
+                    label="Change the metadata"
+                    fields={{
+                      metadata: { label: `Metadata of ${member} (JSON)`, value: metadataOf(shown) },
+                    }}
+                    run={(text) => changeMetadata(shown, text("metadata"))}
+                    done={`The metadata of ${member} is saved.`}
+                  />
+                  <Command
+                    label="Remove"
+                    isHarmful
+                    description={`${member} is removed from all rankings of ${displayName(path.board)}, whatever the scores are by then. This cannot be undone. A new submission puts the member back on the board.`}
+                    run={() => kv.request(`DELETE ${BOARD}/members/{member}`, { path })}
+                    done={`${member} is removed.`}
+                    closes
+                  />
+                </>
+              )}
+            </div>
+            {score === undefined ? (
+              <p>{member} has no score in this ranking.</p>
+            ) : (
+              renderRankTable(`${member} and its neighbours`, shown.entries, member)
+            )}
+          </>
+        );
+      }}
     </Loaded>
   );
 }
@@ -232,13 +265,19 @@ function SetScore({ kv, path, ranking: { label, query }, member, score, endsAt }
   return (
     <Command
       label="Set the score"
-      description={`This replaces the score of ${member} in the ranking “${label}”${period}, even if the new score is worse. The other rankings keep their scores.`}
+      description={`This sets the score of ${member} in the ranking “${label}”${period}, even if the new score is worse. The other rankings keep their scores.`}
       fields={{ score: { label: "New score", value: score?.toString(), kind: "integer" } }}
       run={(text) => {
         // Without metadata, the stored metadata is retained, even if it has changed since it was shown.
         const scores = [{ member, score: Number(text("score")) }];
-        const body = { ...(query.window && { window: query.window }), endsAt, scores };
-        return kv.request(`POST ${BOARD}/restore`, { path, body });
+        const body = {
+          ...(query.window && { window: query.window }),
+          endsAt,
+          scores,
+          ifScore: score ?? null,
+        };
+        const write = kv.request(`POST ${BOARD}/restore`, { path, body });
+        return throwOnConflict(describeConflict("this score"), write);
       }}
       done={`The score of ${member} in “${label}” is saved.`}
     />

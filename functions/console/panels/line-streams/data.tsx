@@ -5,6 +5,7 @@ import type { DataProps } from "../../app/panels.ts";
 import { Browser, type ListEntry, type Query } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
+import { displayName } from "../../view/data/display-name.ts";
 import { parseJsonInput } from "../../view/data/format-value.ts";
 import { Facts, Fold, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { useScope } from "../../view/data/viewed-target.ts";
@@ -25,7 +26,7 @@ const MINUTE_MS = 60_000;
 const MESSAGE_FIELDS = {
   payload: { label: "Message (JSON)", kind: "lines" },
   key: { label: "Key (optional)", isOptional: true },
-  minutes: { label: "Delay in minutes", value: "0", kind: "number" },
+  minutes: { label: "Delay in minutes", value: "0", kind: "number", sentAs: "delayMs" },
 } as const;
 
 export function Data({ kv }: DataProps) {
@@ -94,11 +95,12 @@ function Topic({ kv, topic }: TopicProps) {
               }
             />
             <Command
-              label={`Delete ${topic}`}
+              label={`Delete ${displayName(topic)}`}
               scope="admin"
               isHarmful
-              description={`The topic ${topic} will be deleted with its ${formatCount(length + delayed, "message")} and ${formatCount(groups.length, "group")}. This cannot be undone.`}
+              description={`The topic ${displayName(topic)} will be deleted with its ${formatCount(length + delayed, "message")} and ${formatCount(groups.length, "group")}. This cannot be undone.`}
               run={() => kv.request(`DELETE ${TOPIC}`, { path })}
+              done={`${displayName(topic)} is deleted.`}
               closes
             />
             <CancelSend kv={kv} topic={topic} />
@@ -192,7 +194,7 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
       {canList && (
         <>
           <h4>Dead letters</h4>
-          <DeadLetters kv={kv} topic={topic} group={group} />
+          <DeadLetters kv={kv} topic={topic} group={group} isPaused={isPaused(stats)} />
         </>
       )}
       {canList && pending > 0 && (
@@ -210,7 +212,7 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
       )}
       <h4>Consumers</h4>
       <Table
-        title={`Consumers of ${group}`}
+        title={`Consumers of ${displayName(group)}`}
         rows={consumers}
         keyOf={({ consumer }) => consumer}
         empty="This group has no consumers."
@@ -229,6 +231,7 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
                 path: { topic, group, consumer },
               })
             }
+            done={`${consumer} is removed.`}
           />
         )}
       />

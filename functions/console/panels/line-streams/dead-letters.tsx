@@ -1,12 +1,15 @@
 /** @module A group's dead letters, with the buttons that redrive and discard them. */
+
 import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import { Command } from "../../view/data/command-button.tsx";
 import { Paged, refresh, scheduleFollowUps } from "../../view/data/data-loader.tsx";
+import { displayName } from "../../view/data/display-name.ts";
 import { formatCount, formatTime, Table, type TableProps } from "../../view/data/layout-parts.tsx";
 import { FoundMessages } from "./found-messages.tsx";
 import { formatPayloadPreview, MESSAGE_COLUMNS } from "./message-columns.tsx";
-import { type GroupProps, LETTERS } from "./queue-api.ts";
+import { PAUSE_CAVEAT, type PausableProps } from "./message-commands.tsx";
+import { LETTERS } from "./queue-api.ts";
 import { type Progress, redriveAll } from "./redrive-all.ts";
 
 type DeadLetter = NonNullable<AnswerOf<`GET ${typeof LETTERS}`>["data"]>["deadLetters"][number];
@@ -15,7 +18,7 @@ const COLUMNS: TableProps<DeadLetter>["columns"] = {
   ...MESSAGE_COLUMNS,
   "Last error": ({ lastError, diedAt, deliveries, consumer, permanent }) => (
     <>
-      {lastError === undefined ? "None reported" : <code>{lastError}</code>}
+      {lastError === undefined ? "None reported" : <code class="error-text">{lastError}</code>}
       <small>
         {`Failed ${permanent ? "permanently " : ""}on ${formatTime(diedAt)}, after ${formatCount(deliveries, "attempt")}, the last by ${consumer}`}
       </small>
@@ -23,34 +26,37 @@ const COLUMNS: TableProps<DeadLetter>["columns"] = {
   ),
 };
 
-export function DeadLetters({ kv, ...path }: GroupProps) {
+const ALREADY_GONE = "Nothing changed: this dead letter was already redriven or discarded.";
+
+export function DeadLetters(props: PausableProps) {
+  const { kv, isPaused: _, ...path } = props;
+  const group = displayName(path.group);
   return (
     <Paged
       load={(from) => kv.request(`GET ${LETTERS}`, { path, query: { ...from, limit: 20 } })}
       rows={(page) => page.deadLetters}
-      keepsPages
     >
       {({ rows }, more) => (
         <>
           {rows.length > 1 && (
             <div class="actions">
-              <RedriveAll kv={kv} {...path} />
+              <RedriveAll {...props} />
               <Command
                 label="Discard all"
                 isHarmful
-                description={`All dead letters of ${path.group} will be permanently deleted, including those on other pages. The topic retains their messages until it trims them.`}
+                description={`All dead letters of ${group} will be permanently deleted, including those that this page does not show. The topic retains their messages until it trims them.`}
                 run={() => kv.request(`POST ${LETTERS}/discard`, { path, body: { all: true } })}
                 done={({ discarded }) => `Discarded ${formatCount(discarded, "dead letter")}.`}
               />
             </div>
           )}
           <Table
-            title={`Dead letters of ${path.group}`}
+            title={`Dead letters of ${group}`}
             rows={rows}
             keyOf={({ id }) => id}
             empty="No dead letters."
             columns={COLUMNS}
-            actions={(letter) => <LetterCommands kv={kv} {...path} letter={letter} />}
+            actions={(letter) => <LetterCommands {...props} letter={letter} />}
           />
           {more && <div class="actions">{more}</div>}
         </>
@@ -59,21 +65,27 @@ export function DeadLetters({ kv, ...path }: GroupProps) {
   );
 }
 
-function RedriveAll({ kv, ...path }: GroupProps) {
+function RedriveAll({ kv, isPaused, ...path }: PausableProps) {
   const progress = useSignal<Progress | null>(null);
   const run = async () => {
     try {
       return { data: await redriveAll(kv, { path, onProgress: (now) => (progress.value = now) }) };
+    } catch (error) {
+      // Some may have been redriven.
+      refresh();
+      throw error;
     } finally {
       progress.value = null;
-      // Also after a failure, because some may have been redriven.
-      refresh();
     }
   };
   const { step, done = 0, total = 0 } = progress.value ?? {};
   return (
     <>
-      <Command label="Redrive all" run={run} done={(message) => message} />
+      <Command
+        label="Redrive all"
+        run={run}
+        done={(message) => (isPaused ? `${message} ${PAUSE_CAVEAT}` : message)}
+      />
       {step !== undefined && (
         <span role="status">
           <progress value={done} max={total || 1} aria-label={step} /> {step}:{" "}
@@ -88,8 +100,9 @@ function RedriveAll({ kv, ...path }: GroupProps) {
 export function FoundDeadLetters({
   kv,
   searchedKey,
+  isPaused,
   ...path
-}: GroupProps & { readonly searchedKey: string }) {
+}: PausableProps & { readonly searchedKey: string }) {
   return (
     <FoundMessages<DeadLetter>
       title="Dead letters"
@@ -102,7 +115,7 @@ export function FoundDeadLetters({
         return { error, data: data && { messages: data.deadLetters, cursor: data.cursor } };
       }}
       columns={COLUMNS}
-      actions={(letter) => <LetterCommands kv={kv} {...path} letter={letter} />}
+      actions={(letter) => <LetterCommands kv={kv} {...path} isPaused={isPaused} letter={letter} />}
     />
   );
 }
@@ -110,25 +123,26 @@ export function FoundDeadLetters({
 function LetterCommands({
   kv,
   letter: { id, payload },
+  isPaused,
   ...path
-}: GroupProps & { readonly letter: DeadLetter }) {
+}: PausableProps & { readonly letter: DeadLetter }) {
+  const success = isPaused
+    ? `The message is back in the queue. ${PAUSE_CAVEAT}`
+    : "The message will be redelivered.";
   const input = { path, body: { ids: [id] } };
   return (
     <>
       <Command
         label="Redrive"
         run={() => kv.request(`POST ${LETTERS}/redrive`, input).finally(scheduleFollowUps)}
-        done={({ redriven }) =>
-          redriven > 0
-            ? "The message will be redelivered."
-            : "Someone else has already redriven or discarded it."
-        }
+        done={({ redriven }) => (redriven > 0 ? success : ALREADY_GONE)}
       />
       <Command
         label="Discard"
         isHarmful
         description={`This dead letter will be permanently deleted, although the topic retains its message until it trims it: ${formatPayloadPreview(payload)}`}
         run={() => kv.request(`POST ${LETTERS}/discard`, input)}
+        done={({ discarded }) => (discarded > 0 ? "The dead letter is discarded." : ALREADY_GONE)}
       />
     </>
   );

@@ -1,10 +1,11 @@
 /** @module One search for a key's messages, in every state and every group of a topic. */
+
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { originalName } from "../../../../shared/client/methods/stored-name.ts";
 import { currentRoute } from "../../app/hash-route.ts";
 import { refresh } from "../../view/data/data-loader.tsx";
+import { displayName } from "../../view/data/display-name.ts";
 import { useScope } from "../../view/data/viewed-target.ts";
 import { FoundDeadLetters } from "./dead-letters.tsx";
 import { PauseOrResume } from "./message-commands.tsx";
@@ -84,7 +85,7 @@ function GroupResults({
   ...topic
 }: TopicProps & { readonly stats: Group; readonly searchedKey: string }) {
   const group = { ...topic, group: stats.group };
-  const title = `Group ${originalName(stats.group) ?? stats.group}`;
+  const title = `Group ${displayName(stats.group)}`;
   const isPaused = stats.pausedAt !== undefined;
   return (
     <section aria-label={title}>
@@ -96,7 +97,7 @@ function GroupResults({
       </div>
       <WaitingMessages {...group} searchedKey={searchedKey} />
       <InFlightMessages {...group} searchedKey={searchedKey} isPaused={isPaused} />
-      <FoundDeadLetters {...group} searchedKey={searchedKey} />
+      <FoundDeadLetters {...group} searchedKey={searchedKey} isPaused={isPaused} />
     </section>
   );
 }

@@ -51,12 +51,12 @@ function Sessions({ kv, userId }: Pick<DataProps, "kv"> & { readonly userId: str
               "Signed in": ({ createdAt }) => formatTime(createdAt),
               "Last seen": ({ lastSeenAt }) => formatTime(lastSeenAt),
             }}
-            actions={({ publicId, device }) => (
+            actions={({ publicId, device, createdAt }) => (
               <Command
                 label="End"
                 button="End the session"
                 isHarmful
-                description={`${userId} is signed out on ${device ?? "this device"} from the next request on. The fields and the cart of this session are deleted.`}
+                description={`${userId} is signed out ${device ? `on ${device}` : `of the session that began on ${formatTime(createdAt)}`} from the next request on. The fields and the cart of this session are deleted.`}
                 run={() =>
                   kv.request(`DELETE ${SESSIONS}/{publicId}`, { path: { userId, publicId } })
                 }

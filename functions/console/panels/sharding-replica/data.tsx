@@ -3,11 +3,13 @@
  * The shards' data view: keys, shards with their replication lag, and slot migrations.
  */
 import { useSignal } from "@preact/signals";
+import { useEffect } from "preact/hooks";
 import type { DataProps } from "../../app/panels.ts";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
-import { Fold, Table } from "../../view/data/layout-parts.tsx";
+import { Fold, formatCount, Table } from "../../view/data/layout-parts.tsx";
+import { nameDeadShards } from "./dead-shards.ts";
 import {
   describeLoss,
   formatLag,
@@ -51,7 +53,12 @@ export function Data({ kv }: DataProps) {
   );
   return (
     <>
-      <Keys kv={kv} of="/sharding-replica" placement={placement} />
+      <Keys
+        kv={kv}
+        of="/sharding-replica"
+        placement={placement}
+        watchRead={(read, key) => nameDeadShards(kv, read, key)}
+      />
       <Fold title="Shards">
         <Shards kv={kv} />
         <MigrationStatus kv={kv} />
@@ -66,6 +73,9 @@ export function Data({ kv }: DataProps) {
             isHarmful
             description="Slots whose data is lost are served again, as if their keys had never existed. Slots that still have their data stay as they are. This cannot be undone."
             run={() => kv.request("POST /sharding-replica/bootstrap", { body: { discard: true } })}
+            done={({ emptySlots }) =>
+              `${formatCount(emptySlots, "slot")} started over without keys.`
+            }
           />
         </Fold>
       </Fold>
@@ -84,7 +94,7 @@ function Shards({ kv }: KvProps) {
       load={() => kv.request("GET /sharding-replica/shards")}
       pollDelayMs={({ shards }) => (shards.some(isMoving) ? 1_000 : 10_000)}
     >
-      {({ shards }) => (
+      {({ shards, unused }) => (
         <>
           <Table
             title="Shards"
@@ -102,9 +112,9 @@ function Shards({ kv }: KvProps) {
                   </div>
                 )),
             }}
-            actions={({ id, slots, replicas }) => (
+            actions={({ id, slots, primary, replicas }) => (
               <>
-                {slots > 0 && replicas.length > 0 && <FailOver kv={kv} id={id} />}
+                {slots > 0 && replicas.length > 0 && <FailOver kv={kv} id={id} primary={primary} />}
                 {slots > 0 && !shards.some(isMoving) && (
                   <Command
                     label={`Remove ${id}`}
@@ -118,41 +128,47 @@ function Shards({ kv }: KvProps) {
               </>
             )}
           />
-          <div class="actions">
-            <Command
-              label="Add a shard"
-              scope="operator"
-              description={`It takes an equal share of the slots from the other shards, with all their keys. ${MIGRATION_NOTE}`}
-              fields={{
-                id: {
-                  label: "Its id in REDIS_SHARDS",
-                  value: shards.find(({ slots }) => slots === 0)?.id,
-                },
-              }}
-              run={(text) =>
-                kv.request("POST /sharding-replica/shards", { body: { id: text("id").trim() } })
-              }
-              done="The migration has started."
-            />
-          </div>
+          {unused.length === 0 ? (
+            <p class="soft">To add a shard, first list its database in REDIS_SHARDS and deploy.</p>
+          ) : (
+            <div class="actions">
+              <Command
+                label="Add a shard"
+                scope="operator"
+                description={`It takes an equal share of the slots from the other shards, with all their keys. ${MIGRATION_NOTE}`}
+                fields={{ id: { label: "Unused shard in REDIS_SHARDS", choices: unused } }}
+                run={(text) =>
+                  kv.request("POST /sharding-replica/shards", { body: { id: text("id") } })
+                }
+                done="The migration has started."
+              />
+            </div>
+          )}
         </>
       )}
     </Loaded>
   );
 }
 
-function FailOver({ kv, id }: KvProps & Pick<Shard, "id">) {
+function FailOver({ kv, id, primary }: KvProps & Pick<Shard, "id" | "primary">) {
   // What the service said is at stake. Only then can the operator accept a loss.
   const risk = useSignal<string | null>(null);
+  // A later outage puts other writes at stake.
+  useEffect(() => {
+    if (primary.state === "up") risk.value = null;
+  }, [primary.state]);
   const failOver = async (acceptLoss: boolean) => {
     const result = await kv.request("POST /sharding-replica/shards/{id}/failover", {
       path: { id },
       body: { acceptLoss },
       deadlineMs: FAILOVER_DEADLINE_MS,
     });
-    if (result.error?.code === "may_lose_writes") risk.value = result.error.detail;
-    else if (result.error === undefined || !acceptLoss) risk.value = null;
-    return result;
+    if (result.error?.code !== "may_lose_writes") {
+      if (result.error === undefined || !acceptLoss) risk.value = null;
+      return result;
+    }
+    risk.value = result.error.detail.replace('send {"acceptLoss":true}', "accept the loss");
+    throw new Error(`${risk.value} The button for that appears when you close this dialog.`);
   };
   const done = ({ promoted, lostAtMost: { writes, sinceMs, slots } }: Promotion) =>
     [
@@ -176,7 +192,7 @@ function FailOver({ kv, id }: KvProps & Pick<Shard, "id">) {
           label={`Accept the loss and fail over ${id}`}
           scope="operator"
           isHarmful
-          description={`The failover was refused: "${risk.value}" Accepting the loss cannot be undone.`}
+          description={`${risk.value} This cannot be undone.`}
           run={() => failOver(true)}
           done={done}
         />
@@ -220,6 +236,7 @@ function MigrationStatus({ kv }: KvProps) {
                 run={() =>
                   kv.request("POST /sharding-replica/migrations/{migration}/rollback", { path })
                 }
+                done="The slots are moving back."
               />
             )}
           </>

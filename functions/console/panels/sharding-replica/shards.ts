@@ -1,5 +1,6 @@
 /** @module The shards as the service lists them, and their lag in words. */
 import type { AnswerOf } from "../../../../shared/client/index.ts";
+import { formatDuration } from "../../view/format.ts";
 
 type ShardList = NonNullable<AnswerOf<"GET /sharding-replica/shards">["data"]>;
 
@@ -53,5 +54,5 @@ export function formatLag(lagMs: number | null): string {
 /** Describes the writes that a failover may have lost if the old primary had failed. */
 export function describeLoss(sinceMs: number): string {
   if (sinceMs > EMPTY_REPLICA_LAG_MS) return "All writes may be lost: the replica was empty.";
-  return `Writes from the last ${(sinceMs / 1_000).toFixed(1)} s may be lost.`;
+  return `The replica's newest write is ${formatDuration(sinceMs)} old. Any later writes are lost.`;
 }

@@ -6,22 +6,23 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useContext, useEffect, useRef } from "preact/hooks";
-import {
-  originalName,
-  STORED_PREFIX_LENGTH_MAX,
-  storedName,
-  storedPrefix,
-} from "../../../../shared/client/methods/stored-name.ts";
-import { NAME } from "../../../../shared/kernel/name-rule.ts";
 import { currentRoute, linkTo } from "../../app/hash-route.ts";
 import { Notice, RouteContext } from "./command-button.tsx";
 import { type LoadResult, Paged, type Pages, refresh } from "./data-loader.tsx";
+import {
+  displayName,
+  type NameSearch,
+  searchEscapedNames,
+  searchPlainNames,
+} from "./display-name.ts";
 import { ViewedTarget } from "./viewed-target.ts";
 
 export interface ListEntry {
   readonly name: string;
   /** Shown instead of the name. */
   readonly label?: string;
+  /** Another name by which a search finds the entry. */
+  readonly alias?: string;
   /** Shown beside the name. */
   readonly note?: string | undefined;
   /** Shown below the name. */
@@ -79,17 +80,10 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
   const listRoute = [...(parentRoute ?? top), ...(under === undefined ? [] : [under])];
   const selectedName = currentRoute.value[listRoute.length];
   const isViewer = useContext(ViewedTarget) !== null;
-  const search = useSignal(isExpensive && !LOCAL_STACK && !isViewer ? null : "");
-  const exactName = useSignal("");
-  const searched = search.value;
-  // As on the command line, a valid stored name stands for itself.
-  const needsEscaping = (text: string) => props.hasEscapedNames && !NAME.test(text);
-  const prefix =
-    searched !== null && needsEscaping(searched)
-      ? storedPrefix(searched).slice(0, STORED_PREFIX_LENGTH_MAX)
-      : searched;
-  const display = (name: string) => (props.hasEscapedNames && originalName(name)) || name;
-  const isFound = ({ name }: ListEntry) => name.startsWith(prefix ?? "");
+  const noSearch = isExpensive && !LOCAL_STACK && !isViewer ? null : searchPlainNames("");
+  const activeSearch = useSignal(noSearch);
+  const search = activeSearch.value;
+  const display = (name: string) => (props.hasEscapedNames ? displayName(name) : name);
   const [list, detailSection] = [useRef<HTMLElement>(null), useRef<HTMLElement>(null)];
   const previousName = useRef(selectedName);
   // Move the focus, because a narrow screen shows either the list or the selected entry.
@@ -101,11 +95,12 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
   const submit = async (event: SubmitEvent & { readonly currentTarget: HTMLFormElement }) => {
     event.preventDefault();
     const text = String(new FormData(event.currentTarget).get("prefix"));
-    exactName.value = needsEscaping(text) ? await storedName(text) : text;
-    if (text === searched) refresh();
-    search.value = text;
+    if (text === search?.text) refresh();
+    activeSearch.value = props.hasEscapedNames
+      ? await searchEscapedNames(text)
+      : searchPlainNames(text);
   };
-  const link = ({ name, label = name, note, preview, isBad, opens }: ListEntry, exact: string) => (
+  const link = ({ name, label = name, note, preview, isBad, opens }: ListEntry, exact?: string) => (
     <li key={name} class={name === exact ? "exact" : undefined}>
       <a
         href={linkTo(...listRoute, name, ...(opens === undefined ? [] : [opens]))}
@@ -116,20 +111,35 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
       </a>
     </li>
   );
-  const found = (pages: Pages<ListEntry>, more: ComponentChildren) => {
-    const { exact } = pages;
-    const rows = [...(exact === undefined ? [] : [exact]), ...pages.rows.filter(isFound)];
-    const matches = [...new Map(rows.map((row) => [row.name, row])).values()];
+  const renderResults = (search: NameSearch) => {
+    const { text, prefix, exactName } = search;
+    const isFound = (entry: ListEntry) => matchEntry(search, entry) !== "no";
     return (
-      <>
-        <ul>{matches.map((row) => link(row, exact?.name ?? exactName.value))}</ul>
-        <footer>
-          <p role="status">{describeResults(pages, matches.length, searched ?? "", isFound)}</p>
-          {more}
-        </footer>
-      </>
+      <Paged
+        key={`${order} ${text}`}
+        load={(from) => load({ prefix, ...from })}
+        rows={entries}
+        isFound={isFound}
+        lookUp={lookUp && text ? () => lookUp(exactName) : undefined}
+      >
+        {(pages, more) => {
+          const exact = pages.exact ?? pages.rows.find(({ name }) => name === exactName);
+          const rows = [...(exact === undefined ? [] : [exact]), ...pages.rows.filter(isFound)];
+          const matches = [...new Map(rows.map((row) => [row.name, row])).values()];
+          return (
+            <>
+              <ul>{matches.map((row) => link(row, exact?.name))}</ul>
+              <footer>
+                <p role="status">{describeResults(pages, matches, search)}</p>
+                {more}
+              </footer>
+            </>
+          );
+        }}
+      </Paged>
     );
   };
+  const heading = (name: string) => display(props.headingOf?.(name) ?? name);
   const [Title, Name] = parentRoute === null ? (["h2", "h2"] as const) : (["h3", "h3"] as const);
   const classes = [
     "browser",
@@ -151,27 +161,22 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
             aria-label={`Search ${title.toLowerCase()}`}
             autocapitalize="off"
             spellcheck={false}
+            onInput={({ currentTarget }) => {
+              if (currentTarget.value === "" && search?.text) activeSearch.value = noSearch;
+            }}
           />
           <button type="submit" class="action">
             Search
           </button>
         </form>
-        {prefix === null ? (
+        {search === null ? (
           <footer>Leave the search empty to list everything.</footer>
         ) : (
-          <Paged
-            key={`${order} ${searched}`}
-            load={(from) => load({ prefix, ...from })}
-            rows={entries}
-            isFound={isFound}
-            lookUp={lookUp && prefix ? () => lookUp(exactName.value) : undefined}
-          >
-            {found}
-          </Paged>
+          renderResults(search)
         )}
-        {opensAnyName && prefix && (
-          <a class="any-name" href={linkTo(...listRoute, exactName.value)}>
-            Open exactly “{searched}”
+        {opensAnyName && search?.text && (
+          <a class="any-name" href={linkTo(...listRoute, search.exactName)}>
+            Open exactly “{search.text}”
           </a>
         )}
       </section>
@@ -181,7 +186,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
         <section
           class="opened"
           key={selectedName}
-          aria-label={`${title}: ${display(selectedName)}`}
+          aria-label={`${title}: ${heading(selectedName)}`}
           ref={detailSection}
           tabIndex={-1}
         >
@@ -189,7 +194,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
             ← {title}
           </a>
           <div class="top">
-            <Name>{display(props.headingOf?.(selectedName) ?? selectedName)}</Name>
+            <Name>{heading(selectedName)}</Name>
             {parentRoute === null && !isViewer && (
               <button type="button" class="action" onClick={refresh}>
                 Refresh
@@ -206,18 +211,27 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
   );
 }
 
+function matchEntry({ match }: NameSearch, { name, alias }: ListEntry) {
+  return alias !== undefined && match(alias) === "yes" ? "yes" : match(name);
+}
+
 /** Describes the results, and makes clear whether the search is complete. */
 function describeResults(
   { rows, exact, requests, cursor }: Pages<ListEntry>,
-  found: number,
-  prefix: string,
-  isFound: (entry: ListEntry) => boolean,
+  matches: readonly ListEntry[],
+  search: NameSearch,
 ): string {
-  const prefixClause = prefix === "" ? "" : ` ${found > 1 ? "begin" : "begins"} with “${prefix}”`;
+  const { text } = search;
+  const unknown = matches.filter((entry) => matchEntry(search, entry) === "unknown").length;
+  const found = matches.length - unknown;
+  const caveat =
+    unknown === 0 ? "" : ` ${unknown} more may, but only the start of a long name is stored.`;
+  const prefixClause = text === "" ? "" : ` ${found > 1 ? "begin" : "begins"} with “${text}”`;
   if (cursor === null)
-    return `${found || "None"}${prefixClause || (found > 0 ? " in total" : "")}.`;
-  if (exact !== undefined) return `${found} found so far. More may begin with “${prefix}”.`;
+    return `${found || "None"}${prefixClause || (found > 0 ? " in total" : "")}.${caveat}`;
+  if (exact !== undefined) return `${found} found so far. More may begin with “${text}”.`;
   const pages = requests === 1 ? "page" : `${requests} pages`;
-  const searchedText = !rows.every(isFound) ? rows.length.toLocaleString("en") : pages;
+  const isFiltered = rows.some((entry) => matchEntry(search, entry) === "no");
+  const searchedText = isFiltered ? rows.length.toLocaleString("en") : pages;
   return `${found || "None"} in the first ${searchedText}${prefixClause}. There may be more.`;
 }

@@ -33,9 +33,13 @@ export const pendingLoads = signal(0);
  */
 const OuterError = createContext<string | undefined>(undefined);
 
-/** Reloads all data on the page. */
-export function refresh(): void {
+/** The number of the refresh that loaded the enclosing data. Without such data, nothing can be outdated. */
+export const ShownRefresh = createContext(Number.POSITIVE_INFINITY);
+
+/** Reloads all data on the page, and returns the number of this refresh. */
+export function refresh(): number {
   refreshCount.value += 1;
+  return refreshCount.value;
 }
 
 /** Reloads the data over the next seconds, after a change that has effects in the background. */
@@ -68,15 +72,18 @@ export function Loaded<Data>({
   children,
 }: LoadedProps<Data>) {
   const lastResult = useSignal<LoadResult<Data>>({});
+  const shownRefresh = useSignal(0);
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isActive = true;
+    const startedRefresh = refreshCount.peek();
     const read = async () => {
       const result = await load();
       if (!isActive) return;
       // After a retryable error, keep showing the last data.
       const { data } = result.error?.retryable ? lastResult.value : result;
       lastResult.value = { data, error: result.error };
+      shownRefresh.value = startedRefresh;
       const pauseMs = data === undefined ? undefined : pollDelayMs?.(data);
       if (pauseMs !== undefined) timer = setTimeout(poll, pauseMs);
     };
@@ -106,7 +113,9 @@ export function Loaded<Data>({
           {error.detail}
         </p>
       )}
-      {data !== undefined && children(data)}
+      <ShownRefresh.Provider value={shownRefresh.value}>
+        {data !== undefined && children(data)}
+      </ShownRefresh.Provider>
     </OuterError.Provider>
   );
 }
@@ -132,8 +141,6 @@ export interface PagedProps<Page, Row> extends Pick<LoadedProps<Page>, "skipsFol
   /** The most pages to load before the user has to ask for more. */
   readonly requestsMax?: number;
   readonly moreLabel?: string;
-  /** Whether a refresh also rereads the pages that the user has asked for, so that their rows stay in view. */
-  readonly keepsPages?: boolean;
   /** @param more the "Load more" button, unless the list is complete */
   readonly children: (pages: Pages<Row>, more: ComponentChildren) => ComponentChildren;
 }
@@ -144,7 +151,7 @@ export interface PagedProps<Page, Row> extends Pick<LoadedProps<Page>, "skipsFol
  */
 const LOAD_MORE_LIMITS = { found: 20, requestsMax: 20 };
 
-/** Loads a paginated list. */
+/** Loads a paginated list. A refresh rereads all pages that the user has asked for, so that their rows stay in view. */
 export function Paged<Page extends object, Row>(props: PagedProps<Page, Row>) {
   const { load, rows: rowsOf, isFound = () => true, lookUp, children } = props;
   const extraPages = useSignal<{ readonly first: Pages<Row>; readonly all: Pages<Row> } | null>(
@@ -175,7 +182,7 @@ export function Paged<Page extends object, Row>(props: PagedProps<Page, Row>) {
     // Other errors are expected, because a prefix need not be an existing or even a valid name.
     if (error !== undefined && (error.retryable || error.status >= 500)) return { error };
     const start = { rows: [], exact, requests: 0, cursor: "" };
-    const requestsMin = (props.keepsPages && extraPages.peek()?.all.requests) || 0;
+    const requestsMin = extraPages.peek()?.all.requests ?? 0;
     let result = await (exact === undefined ? loadPages(start) : loadPages(start, 1));
     while (result.data?.cursor && result.data.requests < requestsMin)
       result = await loadPages(result.data);

@@ -9,9 +9,10 @@ import type { Client } from "../../../../shared/client/index.ts";
 import { formatDuration } from "../format.ts";
 import { Browser } from "./browser.tsx";
 import { Command } from "./command-button.tsx";
-import { Loaded } from "./data-loader.tsx";
+import { throwOnConflict } from "./conflicts.ts";
+import { Loaded, type LoadResult } from "./data-loader.tsx";
 import { formatBytesPreview, formatPreview, isJson } from "./format-value.ts";
-import { throwOnConflict, toValue, ValueEditor } from "./value-editor.tsx";
+import { toValue, ValueEditor } from "./value-editor.tsx";
 
 export interface KeysProps {
   readonly kv: Client;
@@ -24,6 +25,11 @@ export interface KeysProps {
   readonly store?: string;
   /** Renders one line that describes where a key is stored. */
   readonly placement: (key: string) => ComponentChildren;
+  /** Wraps each read, to explain why it fails. A listing has no `key`. */
+  readonly watchRead?: <Data>(
+    read: Promise<LoadResult<Data>>,
+    key?: string,
+  ) => Promise<LoadResult<Data>>;
 }
 
 const PAGE_SIZE = 20;
@@ -32,11 +38,16 @@ const SECOND_MS = 1_000;
 const NEW_KEY_FIELDS = {
   key: { label: "Key" },
   value: { label: "Value, as JSON or text", kind: "lines", isOptional: true },
-  seconds: { label: "Seconds until it expires (optional)", kind: "number", isOptional: true },
+  seconds: {
+    label: "Seconds until it expires (optional)",
+    kind: "number",
+    isOptional: true,
+    sentAs: "ttlMs",
+  },
 } as const;
 
 export function Keys(props: KeysProps) {
-  const { kv, of, store = "" } = props;
+  const { kv, of, store = "", watchRead = (read) => read } = props;
   const isReversed = useSignal(false);
   const order = isReversed.value ? ({ reverse: "true" } as const) : {};
   const create = (text: (name: keyof typeof NEW_KEY_FIELDS) => string) => {
@@ -63,10 +74,12 @@ export function Keys(props: KeysProps) {
       title="Keys"
       about="Choose a key to see its value, change it, and find out where it is stored."
       load={(from) =>
-        kv.request(`GET ${of}/keys`, {
-          path: { store },
-          query: { ...from, ...readOptions(of), ...order, limit: PAGE_SIZE },
-        })
+        watchRead(
+          kv.request(`GET ${of}/keys`, {
+            path: { store },
+            query: { ...from, ...readOptions(of), ...order, limit: PAGE_SIZE },
+          }),
+        )
       }
       entries={({ items }) =>
         (store === "" ? items.toSorted((a, b) => (a.key < b.key ? -1 : 1)) : items).map(
@@ -109,10 +122,11 @@ export function Keys(props: KeysProps) {
   );
 }
 
-function Key({ kv, of, store = "", placement, name: key }: KeysProps & { readonly name: string }) {
+function Key(props: KeysProps & { readonly name: string }) {
+  const { kv, of, store = "", placement, name: key } = props;
   const path = { store, key };
   return (
-    <Loaded load={() => readValue({ kv, of, store }, key)}>
+    <Loaded load={() => readValue(props, key)}>
       {(value) => (
         <ValueEditor
           name={key}
@@ -133,11 +147,12 @@ function Key({ kv, of, store = "", placement, name: key }: KeysProps & { readonl
   );
 }
 
-async function readValue({ kv, of, store = "" }: Omit<KeysProps, "placement">, key: string) {
-  const { data, error } = await kv.request(`GET ${of}/keys/{key}`, {
+async function readValue({ kv, of, store = "", watchRead }: KeysProps, key: string) {
+  const read = kv.request(`GET ${of}/keys/{key}`, {
     path: { store, key },
     query: readOptions(of),
   });
+  const { data, error } = await (watchRead?.(read, key) ?? read);
   return { error, data: data && toValue(new Uint8Array(await data.arrayBuffer()), data) };
 }
 

@@ -2,7 +2,9 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { formatDuration } from "../format.ts";
-import { Command, type Field } from "./command-button.tsx";
+import { Command } from "./command-button.tsx";
+import type { Field } from "./command-form.tsx";
+import { describeConflict, throwOnConflict } from "./conflicts.ts";
 import type { LoadResult } from "./data-loader.tsx";
 import { formatValue, isEditable, JSON_TOKEN, restoreOriginalFormat } from "./format-value.ts";
 import { attachMetadata, splitMetadata } from "./kv-metadata.ts";
@@ -45,8 +47,7 @@ export interface ValueEditorProps {
 }
 
 const DISPLAY_LENGTH_MAX = 20_000;
-const CONFLICT_MESSAGE =
-  "Someone else has changed or deleted this value, so your change was not applied. Cancel to see the current value.";
+const CONFLICT_MESSAGE = describeConflict("this value");
 
 export function ValueEditor({ name, value, placement, put, remove, children }: ValueEditorProps) {
   const { type, version, expiresAtMs } = value;
@@ -126,15 +127,6 @@ export function ValueEditor({ name, value, placement, put, remove, children }: V
       />
     </>
   );
-}
-
-/** Throws an error with the given message if the write's precondition fails. */
-export async function throwOnConflict<Data>(description: string, write: Promise<LoadResult<Data>>) {
-  const result = await write;
-  // If the outcome is `unknown`, the conflicting write may be an earlier attempt of this one.
-  if (result.error?.status === 412 && result.error.outcome !== "unknown")
-    throw new Error(description);
-  return result;
 }
 
 /** Copies the value without reformatting it. */

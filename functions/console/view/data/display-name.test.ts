@@ -1,0 +1,31 @@
+import { expect, it } from "vitest";
+import { storedName } from "../../../../shared/client/methods/stored-name.ts";
+import { displayName, searchEscapedNames } from "./display-name.ts";
+
+it.for(["a", "é", "注", "🎮", "\ud800"])(
+  "shows and finds a long name of %j, wherever it is cut",
+  async (character) => {
+    for (let padding = 0; padding < 12; padding += 1) {
+      const name = "x".repeat(padding) + character.repeat(200);
+      const stored = await storedName(name);
+      const [start = "", digest] = displayName(stored).split("… ");
+      expect([start.length > 4, name.startsWith(start)]).toEqual([true, true]);
+      expect(digest).toBe(`(${stored.slice(-64, -56)})`);
+      const searches = [start, name.slice(0, padding + 100), name, `y${name}`].map(
+        searchEscapedNames,
+      );
+      const [byStart, byMore, byName, byOther] = await Promise.all(searches);
+      expect([byStart, byMore, byName, byOther].map((search) => search?.match(stored))).toEqual([
+        "yes",
+        "unknown",
+        "yes",
+        "no",
+      ]);
+      expect(stored.slice(0, byMore?.prefix.length)).toBe(byMore?.prefix);
+    }
+  },
+);
+
+it("shows a name that no method wrote as it is stored", () => {
+  expect(displayName("a=41")).toBe("a=41");
+});
