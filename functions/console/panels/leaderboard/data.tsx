@@ -151,7 +151,7 @@ function StoredBoard({
             label="Remove all entries"
             scope="admin"
             isHarmful
-            description={`All scores on ${name} are removed from all rankings. This cannot be undone. The board remains and accepts new scores.`}
+            description={`All scores on ${name} will be removed from all rankings. This cannot be undone. The board remains and accepts new scores.`}
             run={() => kv.request(`POST ${BOARD}/reset`, { path })}
             done={`${name} is empty.`}
           />
@@ -159,7 +159,7 @@ function StoredBoard({
             label={`Delete ${name}`}
             scope="admin"
             isHarmful
-            description={`The board ${name} is deleted with all its entries. This cannot be undone. Submissions are rejected until it is created again.`}
+            description={`The board ${name} will be deleted with all its entries. This cannot be undone. Submissions are rejected until it is created again.`}
             run={() => kv.request(`DELETE ${BOARD}`, { path })}
             done={`${name} is deleted.`}
             closes
@@ -233,7 +233,7 @@ function Member(props: MemberProps) {
                   <Command
                     label="Remove"
                     isHarmful
-                    description={`${member} is removed from all rankings of ${displayName(path.board)}, whatever the scores are by then. This cannot be undone. A new submission puts the member back on the board.`}
+                    description={`${member} will be removed from all rankings of ${displayName(path.board)}, whatever the scores are by then. This cannot be undone. A new submission puts the member back on the board.`}
                     run={() => kv.request(`DELETE ${BOARD}/members/{member}`, { path })}
                     done={`${member} is removed.`}
                     closes

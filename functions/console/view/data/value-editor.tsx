@@ -107,7 +107,7 @@ export function ValueEditor({ name, value, placement, put, remove, children }: V
         <Command
           label="Delete"
           isHarmful
-          description={`${name} is deleted. This cannot be undone.`}
+          description={`${name} will be deleted. This cannot be undone.`}
           run={() => throwOnConflict(CONFLICT_MESSAGE, remove(condition))}
           done={`${name} is deleted.`}
           closes
