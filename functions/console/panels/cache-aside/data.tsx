@@ -55,6 +55,7 @@ function Items({ kv, ...routeProps }: Pick<DataProps, "kv"> & { readonly under?:
     <>
       <Browser
         title="Items"
+        hasEscapedNames
         {...routeProps}
         about="The list comes from Postgres. Choose an item to read it through the cache."
         load={(query) => kv.request("GET /cache-aside/items", { query: { ...query, limit: 20 } })}
@@ -112,7 +113,7 @@ function Item({ kv, id }: Pick<DataProps, "kv"> & { readonly id: string }) {
     <Loaded load={load}>
       {({ value, age }) => (
         <ValueEditor
-          name={id}
+          name={displayName(id)}
           value={value}
           placement={`in Postgres. This copy was cached ${age ?? 0} s ago.`}
           put={(text, headers) =>

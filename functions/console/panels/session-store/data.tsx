@@ -56,7 +56,7 @@ function Sessions({ kv, userId }: Pick<DataProps, "kv"> & { readonly userId: str
                 label="End"
                 button="End the session"
                 isHarmful
-                description={`${userId} is signed out ${device ? `on ${device}` : `of the session that began on ${formatTime(createdAt)}`} from the next request on. The fields and the cart of this session are deleted.`}
+                description={`From the next request on, ${userId} is signed out ${device ? `on ${device}` : `of the session that began on ${formatTime(createdAt)}`}. The fields and the cart of this session are deleted.`}
                 run={() =>
                   kv.request(`DELETE ${SESSIONS}/{publicId}`, { path: { userId, publicId } })
                 }

@@ -101,7 +101,7 @@ function Shards({ kv }: KvProps) {
             rows={shards}
             keyOf={({ id }) => id}
             columns={{
-              Shard: ({ id }) => id,
+              Shard: ({ id }) => <span class="id">{id}</span>,
               State: ({ state }) => state,
               Slots: ({ slots }) => slots,
               Primary: ({ primary }) => (primary.state === "up" ? "up" : down(primary.detail)),
