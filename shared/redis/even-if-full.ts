@@ -8,7 +8,8 @@
  * script, and nothing depends on it while there is space.
  */
 import { UpstreamError } from "../kernel/errors.ts";
-import type { RedisPort, Script } from "./port.ts";
+import type { RedisPort } from "./port.ts";
+import { deriveScript } from "./script.ts";
 
 export function isFull(error: unknown): boolean {
   return error instanceof UpstreamError && error.storeCode === "OOM";
@@ -32,7 +33,7 @@ export function evenIfFull(redis: RedisPort): RedisPort {
       } catch (firstError) {
         if (!(firstError instanceof UpstreamError && isFull(firstError))) throw firstError;
         return await redis
-          .script(await withAllowOomFlag(script), ...call)
+          .script(await deriveScript(script, script.source.replace("\n", ",allow-oom\n")), ...call)
           .catch((retryError: unknown) => {
             if (!(retryError instanceof UpstreamError)) throw retryError;
             const outcome = firstError.outcome === "unknown" ? "unknown" : retryError.outcome;
@@ -42,11 +43,4 @@ export function evenIfFull(redis: RedisPort): RedisPort {
       }
     },
   };
-}
-
-async function withAllowOomFlag(script: Script): Promise<Script> {
-  const source = script.source.replace("\n", ",allow-oom\n");
-  const digest = await crypto.subtle.digest("SHA-1", new TextEncoder().encode(source));
-  const bytes = Array.from(new Uint8Array(digest), (byte) => byte.toString(16).padStart(2, "0"));
-  return { ...script, source, sha1: bytes.join("") };
 }

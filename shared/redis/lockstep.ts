@@ -3,6 +3,7 @@
  * Keeps parallel work on several databases in step. Each response would otherwise start its own pipeline to every other
  * database, so the requests of a multi-step protocol would grow with a power of their number.
  */
+import type { Attempts } from "../kernel/attempts.ts";
 import { after, type Clock, type Timer } from "../kernel/time.ts";
 import type { RedisPort } from "./port.ts";
 
@@ -38,5 +39,32 @@ export function inLockstep(connect: Connect, clock: Clock): Connect {
         return port.script(...args).finally(() => awaitOthers(clock() - sentAtMs));
       },
     };
+  };
+}
+
+const PAUSE_MS_MIN = 10;
+/** With this many requests for each doubling, the Free plan's 50 last for several seconds of retries. */
+const REQUESTS_PER_DOUBLING = 4;
+const PAUSE_MS_MAX = 1_500;
+
+/**
+ * Returns attempts whose pauses end together, so that the retries after them share their requests. The more requests
+ * have been sent, the longer they pause. Use them within one request.
+ */
+export function pausingTogether(attempts: Attempts, countRequests: () => number): Attempts {
+  const { clock, deadline, random } = attempts;
+  let shared: Promise<void> | null = null;
+  const pause = async () => {
+    const grownMs = PAUSE_MS_MIN * 2 ** (countRequests() / REQUESTS_PER_DOUBLING);
+    const ms = Math.min(grownMs, PAUSE_MS_MAX, deadline.remainingMs() / 2);
+    // The jitter keeps two requests that compete for their keys from colliding again.
+    await attempts.sleep(Math.max(PAUSE_MS_MIN, ms * (0.5 + random())));
+    shared = null;
+  };
+  return {
+    ...attempts,
+    async sleep(ms) {
+      for (const untilMs = clock() + ms; clock() < untilMs; await shared) shared ??= pause();
+    },
   };
 }

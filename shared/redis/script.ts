@@ -60,6 +60,13 @@ export function compileScript(lua: string): Script {
   return { source, sha1: bytesToHex(sha1(utf8ToBytes(source))), isReadOnly: hasNoWritesFlag(lua) };
 }
 
+/** Gives a script another source at run time. It uses the platform's SHA-1, so that a bundle needs none of its own. */
+export async function deriveScript(script: Script, source: string): Promise<Script> {
+  const digest = await crypto.subtle.digest("SHA-1", new TextEncoder().encode(source));
+  const bytes = Array.from(new Uint8Array(digest), (byte) => byte.toString(16).padStart(2, "0"));
+  return { ...script, source, sha1: bytes.join("") };
+}
+
 function hasNoWritesFlag(source: string): boolean {
   const [header] = source.split("\n", 1);
   const isReadOnly = header === "#!lua flags=no-writes,allow-key-locking";

@@ -107,10 +107,7 @@ export function locateKey(call: Call, key: string): KeyLocation {
   return { partition: partitionOf(ringKey), key: ringKey };
 }
 
-export function toReadItem(
-  key: string,
-  readResults: RingRecord | UpstreamError | undefined,
-): ReadItem {
+function toReadItem(key: string, readResults: RingRecord | UpstreamError | undefined): ReadItem {
   if (readResults === undefined || readResults instanceof UpstreamError)
     return { key, status: 503 };
   if (readResults.value === null) return { key, status: 404 };

@@ -3,12 +3,12 @@
  * The HTTP route that writes several keys at once.
  */
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { readRecords } from "../../../shared/protocols/coordinator-ring/read-many.ts";
+import { measureValues } from "../../../shared/protocols/coordinator-ring/read-many.ts";
 import { writeRecord } from "../../../shared/protocols/coordinator-ring/write.ts";
 import { msetRoute } from "../../http/key-value/mset.ts";
 import { writeReplicated } from "../../http/key-value/replicated-mset.ts";
 import { JSON_BODY_BYTES_MAX } from "../../http/request/body.ts";
-import { locateKey, toReadItem } from "./mget-and-list-routes.ts";
+import { locateKey } from "./mget-and-list-routes.ts";
 import { explainRingFault } from "./problems.ts";
 import { createRingClient } from "./request-context.ts";
 import { MSET } from "./schema.ts";
@@ -21,14 +21,13 @@ export const ringMsetRoute = msetRoute(
   (call) => (batch) =>
     writeReplicated(call, batch, {
       copies: VALUE_COPIES,
-      async read(keys, bytesMax) {
+      measure(stores, keys, bytesMax) {
         const places = keys.map((key) => locateKey(call, key));
-        const records = await readRecords(createRingClient(call, bytesMax), places, bytesMax);
-        return places.map((place) => toReadItem(place.key.key, records.get(place)));
+        return measureValues(createRingClient(call, bytesMax, stores), places, bytesMax);
       },
-      writer(redisNamed) {
+      writer(stores) {
         // A long pipeline needs the timeout of a large value, or its node would be reported as silent.
-        const client = createRingClient(call, JSON_BODY_BYTES_MAX, { redisNamed });
+        const client = createRingClient(call, JSON_BODY_BYTES_MAX, stores);
         return async ({ key, ...write }) =>
           (await writeRecord(client, { ...locateKey(call, key), ...write })).written;
       },

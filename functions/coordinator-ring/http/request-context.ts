@@ -64,15 +64,16 @@ const ringByConfig = new WeakMap<Config, IsolateRing>();
 /**
  * Creates the ring client for a request.
  * @param bytesMax maximum bytes of values that a node may return for one call. Defaults to the size of recent replies.
- * @param stores the databases for calls that the response waits for
+ * @param stores the stores for calls that the response waits for
  */
 export function createRingClient(
   call: Call,
   bytesMax?: number,
-  stores: Pick<Deps, "redisNamed"> = call.deps,
+  stores: Pick<Deps, "attempts" | "redisNamed"> = call.deps,
 ): RingClient {
   const { deps } = call;
-  const { config, clock, attempts } = deps;
+  const { config, clock } = deps;
+  const { attempts } = stores;
   let ring = ringByConfig.get(config);
   if (ring === undefined) {
     ring = createIsolateRing(config);

@@ -89,6 +89,17 @@ describe("a read of many keys", () => {
     }
   });
 
+  it("reads no key separately after the leaders have changed", async ({ expect }) => {
+    const outdated = fixture.worker();
+    await outdated.getAll(KEYS);
+    fixture.down.add("node-1");
+    await fixture.settle();
+    fixture.down.clear();
+    await fixture.settle();
+    expect(await outdated.getAll(KEYS)).toEqual(VALUES);
+    expect(outdated.traffic.spent().requests).toBeLessThanOrEqual(6);
+  });
+
   it("returns no value that could still be lost", async ({ expect }) => {
     const alone = fixture.worker();
     alone.wrap = (nodes) => ({

@@ -81,14 +81,14 @@ export const manyKeysRoutes = [
   }),
 ];
 
-export async function readNewest(call: Call, query: ReadManyQuery): Promise<ReadManyOutcome> {
+async function readNewest(call: Call, query: ReadManyQuery): Promise<ReadManyOutcome> {
   const outcome = await readMany(createQuorum(call), query);
   reportStaleVoters(call.deps, outcome.differing);
   return outcome;
 }
 
 /** @param value undefined if the nodes did not agree on the key in time */
-export function toReadItem(key: string, value: FoundValue | null | undefined): ReadItem {
+function toReadItem(key: string, value: FoundValue | null | undefined): ReadItem {
   if (value === undefined) return { key, status: 503 };
   if (value === null) return { key, status: 404 };
   if (value.valueBase64 === null) return { key, status: 413, version: value.version };

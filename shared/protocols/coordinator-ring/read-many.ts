@@ -8,7 +8,7 @@
 import { attemptWrite } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";
 import { forEachConcurrently } from "../../kernel/for-each-concurrently.ts";
-import { type Configuration, minEpochOf, nodesOf } from "./configuration.ts";
+import { type Configuration, hasQuorum, minEpochOf, nodesOf } from "./configuration.ts";
 import { expiryState } from "./expiry.ts";
 import type {
   KeyLocation,
@@ -19,13 +19,13 @@ import type {
 } from "./node-interface.ts";
 import { chooseFollowers, type RingClient, reportNoResponse } from "./protocol-context.ts";
 import { readRecord } from "./read.ts";
-import { findAgreement } from "./read-quorum.ts";
+import { findAgreement, newestEpoch, type ReadReplies, recordsOf } from "./read-quorum.ts";
 
 /** The record of each key, or the error that prevented reading it. */
 export type RecordsByLocation = ReadonlyMap<KeyLocation, RingRecord | UpstreamError>;
 
-/** A second round routes around a node that did not respond in the first. */
-const ROUNDS_MAX = 2;
+/** The later rounds route around a node that did not respond, and follow the leaders that have replaced it. */
+const ROUNDS_MAX = 3;
 /** Maximum number of concurrent single-key reads. */
 const SINGLE_READ_CONCURRENCY = 6;
 
@@ -35,18 +35,68 @@ const SINGLE_READ_CONCURRENCY = 6;
  * key's value is omitted only if this is negative, so a page of a listing always has at least one value.
  * @throws UpstreamError if there is no ring by the deadline
  */
-export async function readRecords(
+export function readRecords(
   client: RingClient,
   places: readonly KeyLocation[],
   bytesMax: number,
 ): Promise<RecordsByLocation> {
+  return readInRounds(client, places, { bytesMax, withAllValues: false, pick: agreedRecord });
+}
+
+/**
+ * Returns the size of each key's largest value on a quorum, Infinity if it was omitted, or null if it could not be read.
+ * The nodes need not agree, so no key is repaired.
+ * @throws UpstreamError if there is no ring by the deadline
+ */
+export async function measureValues(
+  client: RingClient,
+  places: readonly KeyLocation[],
+  bytesMax: number,
+): Promise<(number | null)[]> {
+  const reading = { bytesMax, withAllValues: true, pick: largestRecord };
+  const found = await readInRounds(client, places, reading);
+  return places.map((at) => {
+    const record = found.get(at);
+    return record === undefined || record instanceof UpstreamError ? null : sizeOf(record);
+  });
+}
+
+const sizeOf = ({ isLeftOut, value }: RingRecord) =>
+  isLeftOut ? Number.POSITIVE_INFINITY : (value?.valueBase64.length ?? 0);
+
+function largestRecord(configuration: Configuration, replies: ReadReplies): RingRecord | null {
+  const records = recordsOf(replies);
+  if (!hasQuorum(configuration, (node) => records.has(node))) return null;
+  return [...records.values()].reduce((a, b) => (sizeOf(b) > sizeOf(a) ? b : a));
+}
+
+interface Reading {
+  readonly bytesMax: number;
+  /** Whether the nodes that confirm the leader return their values too. */
+  readonly withAllValues: boolean;
+  /** Returns the record that the replies for a key determine, if any. */
+  readonly pick: (configuration: Configuration, replies: ReadReplies) => RingRecord | null;
+}
+
+async function readInRounds(
+  client: RingClient,
+  places: readonly KeyLocation[],
+  reading: Reading,
+): Promise<RecordsByLocation> {
   const found = new Map<KeyLocation, RingRecord | UpstreamError>();
+  const staleEpochs = new Map<number, number>();
   let unresolved = places;
   for (let round = 0; round < ROUNDS_MAX && unresolved.length > 0; round += 1) {
-    for (const [at, record] of await readBatch(client, unresolved, bytesMax)) found.set(at, record);
+    for (const group of await readBatch(client, unresolved, reading, staleEpochs)) {
+      for (const [at, replies] of repliesByKey(group)) {
+        const record = reading.pick(group.configuration, replies);
+        if (record !== null) found.set(at, record);
+        else if (newestEpoch(replies) > 0) staleEpochs.set(at.partition, group.configuration.epoch);
+      }
+    }
     unresolved = places.filter((at) => !found.has(at));
   }
-  await readIndividually(client, unresolved, { found, bytesMax });
+  await readIndividually(client, unresolved, { found, bytesMax: reading.bytesMax });
   return found;
 }
 
@@ -62,14 +112,15 @@ interface Group {
 async function readBatch(
   client: RingClient,
   places: readonly KeyLocation[],
-  bytesMax: number,
-): Promise<ReadonlyMap<KeyLocation, RingRecord>> {
+  { bytesMax, withAllValues }: Reading,
+  staleEpochs: ReadonlyMap<number, number>,
+): Promise<Iterable<Group>> {
   const groups = new Map<number, Group>();
   for (const at of places) {
     const existingGroup = groups.get(at.partition);
     if (existingGroup !== undefined) existingGroup.places.push(at);
     else {
-      const configuration = await fetchConfiguration(client, at.partition);
+      const configuration = await fetchConfiguration(client, at, staleEpochs.get(at.partition));
       const isLeaderless = client.map.isDoubtful(configuration.leader);
       const group = { configuration, places: [at], isLeaderless, replies: new Map() };
       groups.set(at.partition, group);
@@ -84,7 +135,7 @@ async function readBatch(
     // In a known outage, probe all nodes at once, so that the waits do not add up.
     const targets = client.isQuorumDown?.(configuration) ? [leader, ...others] : fewest;
     for (const node of targets) {
-      const withValues = isLeaderless || node === leader;
+      const withValues = withAllValues || isLeaderless || node === leader;
       const requests = byNode.get(node) ?? [];
       byNode.set(node, requests);
       const minEpoch = minEpochOf(configuration, node);
@@ -97,18 +148,28 @@ async function readBatch(
   await Promise.all(
     [...byNode].map(([node, requests]) => readFromNode(client, node, requests, bytesMax)),
   );
-  return new Map([...groups.values()].flatMap(agreedRecords));
+  return groups.values();
 }
 
 /**
  * Fetches a partition's configuration. Retries for as long as a single read does, because the ring may still be under
  * construction.
  */
-async function fetchConfiguration(client: RingClient, partition: number): Promise<Configuration> {
-  const { reply } = await attemptWrite("redis", client.attempts, async () => ({
-    kind: "known" as const,
-    configuration: await client.map.configurationOf(partition, 0),
-  }));
+async function fetchConfiguration(
+  client: RingClient,
+  { partition }: KeyLocation,
+  staleEpoch = 0,
+): Promise<Configuration> {
+  const { reply } = await attemptWrite("redis", client.attempts, async () => {
+    // If the newer epoch is not published, only this partition's keys may fail, so fall back to the cached one.
+    const configuration = await client.map
+      .configurationOf(partition, staleEpoch)
+      .catch((error: unknown) => {
+        if (staleEpoch === 0 || !(error instanceof UpstreamError)) throw error;
+        return client.map.configurationOf(partition, 0);
+      });
+    return { kind: "known" as const, configuration };
+  });
   return reply.configuration;
 }
 
@@ -138,25 +199,29 @@ async function readFromNode(
   }
 }
 
-/** Returns each key, with its record, for which the replies determine the newest acknowledged record. */
-function agreedRecords(group: Group): readonly [KeyLocation, RingRecord][] {
+function repliesByKey(group: Group): readonly [KeyLocation, ReadReplies][] {
   const { configuration, places, isLeaderless, replies } = group;
   // Only the leader's reply includes values, unless the leader was bypassed.
   if (!isLeaderless && !replies.has(configuration.leader)) return [];
-  return places.flatMap((at, index) => {
+  return places.map((at, index) => {
     const keyReplies = [...replies].map(
       ([node, reply]): [string, NodeReadReply | NodeRejection] => {
         if (reply.kind !== "read") return [node, reply];
         return [node, { ...reply, records: reply.records.slice(index, index + 1) }];
       },
     );
-    const agreement = findAgreement(configuration, new Map(keyReplies));
-    if (agreement.kind !== "agreed") return [];
-    const { record } = agreement;
-    const expiry = record.value === null ? "alive" : expiryState(record.value);
-    if (expiry === "ending") return [];
-    return [[at, expiry === "over" ? { ...record, value: null } : record]];
+    return [at, new Map(keyReplies)];
   });
+}
+
+/** Returns the newest acknowledged record, or null if that takes another read. */
+function agreedRecord(configuration: Configuration, replies: ReadReplies): RingRecord | null {
+  const agreement = findAgreement(configuration, replies);
+  if (agreement.kind !== "agreed") return null;
+  const { record } = agreement;
+  const expiry = record.value === null ? "alive" : expiryState(record.value);
+  if (expiry === "ending") return null;
+  return expiry === "over" ? { ...record, value: null } : record;
 }
 
 async function readIndividually(

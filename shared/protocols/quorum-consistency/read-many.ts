@@ -170,3 +170,30 @@ export async function readManyAny(
     }),
   );
 }
+
+/**
+ * Returns the size of each key's largest value on a majority, or Infinity if the value was omitted. The nodes need not
+ * agree, so no key is read separately.
+ * @throws NoAgreement
+ */
+export function measureValues(
+  quorum: Quorum,
+  { names, valueBytes }: ReadManyQuery,
+): Promise<number[]> {
+  const size = (value?: ReadValue | null) =>
+    value ? (value.valueBase64?.length ?? Number.POSITIVE_INFINITY) : 0;
+  return queryUntilQuorum<ReadManyResult, number[]>(quorum, {
+    first: MAJORITY,
+    send: (voter) => voter.readMany(names, valueBytes),
+    evaluate(replies) {
+      const held = replies.flatMap(({ result }) => (result?.kind === "holds" ? [result] : []));
+      if (replies.length - held.length >= MAJORITY)
+        return { kind: "final", decision: toRoundFailure(replies) };
+      if (held.length < MAJORITY) return null;
+      const decision = names.map((_, at) =>
+        Math.max(...held.map(({ records }) => size(records[at]?.record))),
+      );
+      return { kind: "final", decision: { kind: "answered", decision } };
+    },
+  });
+}

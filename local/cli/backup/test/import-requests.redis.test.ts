@@ -21,8 +21,8 @@ beforeAll(async () => {
 // All nodes and shards are in one database here, so they share their pipelines.
 describe.for([
   ["shards", "sharding-replica", { file: 1, restore: 1, merge: 1 }],
-  ["ring", "coordinator-ring", { file: 6, restore: 7, merge: 11 }],
-  ["quorum", "quorum-consistency", { file: 9, restore: 10, merge: 10 }],
+  ["ring", "coordinator-ring", { file: 2, restore: 3, merge: 4 }],
+  ["quorum", "quorum-consistency", { file: 2, restore: 3, merge: 3 }],
   ["items", "cache-aside", { file: 2, restore: 2, merge: 1 }],
 ] as const)("an import of 1,000 keys into kv.%s", ([name, pattern, subrequestsPerBatch]) => {
   /** @param change rewrites the body of each response */
