@@ -77,6 +77,21 @@ describe.for(PATTERNS)("mset of kv.%s", ([name, pattern]) => {
     expect(await kv[name].getMany(keys)).toEqual(["old", null, "newer"]);
   });
 
+  it.for(["If-Match", "If-None-Match"])("rejects %s instead of ignoring it", async (header) => {
+    const key = newName();
+    await kv[name].set(key, "old");
+    const guarded = clientOf(
+      undefined,
+      (deliver) => (url, init) =>
+        deliver(url, { ...init, headers: { ...init.headers, [header]: "*" } }),
+    );
+    const item = name === "items" ? { id: key, valueJson: "1" } : { key, valueBase64: "MQ==" };
+    const request = guarded.request as Dispatch;
+    const { error } = await request(`POST /${pattern}/mset`, { body: { items: [item] } });
+    expect(error?.code).toBe("bad_header");
+    expect(await kv[name].get(key)).toBe("old");
+  });
+
   it("writes the other keys if one has seen the idempotency key with another body", async () => {
     const keys = [newName(), newName()] as const;
     await mset(pattern, [keys[0]], RETRY);
