@@ -46,6 +46,7 @@ import {
 } from "./membership-changes.ts";
 import { nextWakeupMs } from "./next-wakeup.ts";
 import { isReturning, recordAddresses, reinstateNodes } from "./node-addresses.ts";
+import { buildRingState, type RingState } from "./ring-state.ts";
 import { NodeHealthMonitor } from "./node-health.ts";
 import { type RecoveryResult, recover, type UnresponsiveNodes } from "./recovery.ts";
 import { createLedger } from "./ring-rows.ts";
@@ -176,8 +177,8 @@ export class Coordinator {
     };
   }
 
-  members(): readonly string[] {
-    return this.#health.members();
+  state(): RingState {
+    return buildRingState(this.#deps.rows, this.#health.members(), this.#health.errors());
   }
 
   down(): readonly string[] {
@@ -302,7 +303,7 @@ export class Coordinator {
       isReady: rows.metadata.phase === "ready",
       running: last?.state === "running" ? last : null,
       configured: configured.map(({ id }) => id),
-      members: this.members(),
+      members: this.#health.members(),
       down,
     };
   }
@@ -365,7 +366,7 @@ export class Coordinator {
   #roundDeps(roundMs: number): RoundDeps {
     const { rows, nodes, clock, newId } = this.#deps;
     const startedAtMs = clock();
-    const states = new Map(this.members().map((node) => [node, rows.node(node)]));
+    const states = new Map(this.#health.members().map((node) => [node, rows.node(node)]));
     const nodeRow = (node: string) => states.get(node) ?? rows.node(node);
     // A returning node must not be emptied before it has had the chance to be reinstated.
     const mayUse = (node: string) => !isReturning(nodeRow(node));

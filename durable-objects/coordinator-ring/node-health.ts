@@ -60,6 +60,11 @@ export class NodeHealthMonitor {
     return new Map(this.down().map((node) => [node, this.#errors.get(node) ?? NOT_PROBED]));
   }
 
+  /** Why each node failed its last probe, even if it does not count as down yet. */
+  errors(): Failures {
+    return this.#errors;
+  }
+
   /** Whether the node failed its last probe only because it is full. A full node can still delete data. */
   isFull(node: string): boolean {
     return isFull(this.#errors.get(node));

@@ -53,7 +53,6 @@ import type { RecoveryResult } from "./recovery.ts";
 import { type RingEvent, RingRows } from "./ring-rows.ts";
 import {
   buildPartitionViews,
-  buildRingState,
   isLost,
   type Location,
   type PartitionViews,
@@ -145,7 +144,7 @@ export class RingCoordinator<Env extends WorkerEnv = WorkerEnv> extends DurableO
   async state(): Promise<RingState> {
     await this.#refreshNodeStates();
     await this.#scheduleRound();
-    return buildRingState(this.#rows, this.#coordinator.members());
+    return this.#coordinator.state();
   }
 
   /** The number of partitions that only an operator can repair. This call does not count as use of the ring. */

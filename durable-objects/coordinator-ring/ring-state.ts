@@ -11,12 +11,15 @@ import {
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { PARTITIONS } from "../../shared/protocols/coordinator-ring/partition.ts";
 import { VIRTUAL_NODES } from "../../shared/protocols/hash-ring/hash-ring.ts";
+import { explainFailure, type Failures } from "../../shared/redis/explain-failure.ts";
 import type { RingRows } from "./ring-rows.ts";
 import type { PartitionRow } from "./round-context.ts";
 
 export interface NodeState {
   readonly id: string;
   readonly state: "alive" | "suspect" | "down" | "joining" | "leaving";
+  /** Why the node is down or suspect. */
+  readonly detail?: string;
   readonly partitions: { readonly leader: number; readonly follower: number };
   readonly lastProbeAt: number | null;
   readonly probeMs: number | null;
@@ -101,7 +104,11 @@ export interface RingState {
   readonly copying: number;
 }
 
-export function buildRingState(rows: RingRows, members: readonly string[]): RingState {
+export function buildRingState(
+  rows: RingRows,
+  members: readonly string[],
+  errors: Failures,
+): RingState {
   const { partitions, metadata } = rows;
   const lastOperation = rows.operations.last();
   const runningOperation = lastOperation?.state === "running" ? lastOperation : null;
@@ -114,9 +121,11 @@ export function buildRingState(rows: RingRows, members: readonly string[]): Ring
       runningOperation?.node === id && state !== "down"
         ? NODE_STATE_BY_OPERATION[runningOperation.kind]
         : undefined;
+    const error = state === "alive" ? undefined : errors.get(id);
     return {
       id,
       state: transitionState ?? state,
+      ...(error && { detail: `It ${explainFailure(error)}.` }),
       partitions: { leader, follower: partitionCount - leader },
       lastProbeAt,
       probeMs,

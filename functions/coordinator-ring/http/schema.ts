@@ -68,6 +68,7 @@ const RingReply = z.object({
     z.object({
       id: z.string(),
       state: z.enum(["alive", "suspect", "down", "joining", "leaving"]),
+      detail: z.string().optional().meta({ description: "Why the node is down or suspect" }),
       partitions: z.object({ leader: z.int(), follower: z.int() }),
       lastProbeAt: Timestamp.nullable(),
       probeMs: z.number().nullable(),

@@ -34,7 +34,9 @@ it("a write that read-only nodes reject names their error", async ({ expect, onT
 });
 
 describe("a full node", () => {
-  it("is called full by the operations that it holds up", async ({ expect }) => {
+  it("is called full by the list of nodes, and by the operations that it holds up", async ({
+    expect,
+  }) => {
     const fixture = new RingFixture(databases, () => new RingRows(memorySql()));
     const { coordinator } = fixture;
     const blamed = { detail: expect.stringContaining("node-1 is full.") };
@@ -44,6 +46,12 @@ describe("a full node", () => {
     fixture.down.add("node-4");
     await fixture.settle();
     expect(fixture.rows.operations.last()).toMatchObject({ state: "running", ...blamed });
+    expect(coordinator.state().nodes.map(({ detail }) => detail)).toEqual([
+      "It is full.",
+      undefined,
+      undefined,
+      "It does not respond.",
+    ]);
     expect(coordinator.leave("node-4")).toMatchObject(blamed);
     fixture.down.clear();
     await fixture.settle();

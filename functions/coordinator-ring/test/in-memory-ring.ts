@@ -1,10 +1,6 @@
 import { Coordinator } from "../../../durable-objects/coordinator-ring/coordinator.ts";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
-import {
-  buildRingState,
-  isLost,
-  type RingState,
-} from "../../../durable-objects/coordinator-ring/ring-state.ts";
+import { isLost, type RingState } from "../../../durable-objects/coordinator-ring/ring-state.ts";
 import type { Sql } from "../../../durable-objects/sql.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
@@ -115,7 +111,7 @@ export class InMemoryRing {
   /** What `GET /coordinator-ring/ring` returns. */
   async state(): Promise<RingState> {
     await this.probe();
-    return buildRingState(new RingRows(this.#sql), this.#coordinator.members());
+    return this.#coordinator.state();
   }
 
   /** The operation that was started last. */

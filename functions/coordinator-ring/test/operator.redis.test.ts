@@ -53,7 +53,7 @@ describe("an operator", () => {
     fixture.down.add("node-1");
     // This throws if the coordinator never becomes idle.
     await fixture.settle();
-    expect(fixture.coordinator.members()).not.toContain("node-1");
+    expect(fixture.coordinator.state().nodes.map(({ id }) => id)).not.toContain("node-1");
   });
 
   it("adds a node only once for two concurrent requests", async ({ expect }) => {

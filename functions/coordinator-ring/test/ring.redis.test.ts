@@ -1,6 +1,5 @@
 import { beforeAll, describe, it } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
-import { buildRingState } from "../../../durable-objects/coordinator-ring/ring-state.ts";
 import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
@@ -153,7 +152,7 @@ describe("the ring", () => {
     await other.worker().put("missed", "1");
     other.down.delete("node-2");
     await other.settle();
-    expect(buildRingState(other.rows, other.coordinator.members()).copying).toBe(0);
+    expect(other.coordinator.state().copying).toBe(0);
   });
 
   it("moves data to a node that joins, and off a node that leaves", async ({ expect }) => {
@@ -168,7 +167,11 @@ describe("the ring", () => {
     expect(await wrongAfter("moved")).toEqual([]);
     expect(fixture.coordinator.leave("node-1")).toMatchObject({ kind: "begun" });
     await fixture.settle();
-    expect(fixture.coordinator.members()).toEqual(["node-2", "node-3", "node-4"]);
+    expect(fixture.coordinator.state().nodes.map(({ id }) => id)).toEqual([
+      "node-2",
+      "node-3",
+      "node-4",
+    ]);
     await emptyNode("node-1");
     expect(await wrongAfter("moved")).toEqual([]);
   });
@@ -201,7 +204,7 @@ describe("the ring", () => {
     const fresh = fixture.worker();
     expect(await fresh.get("key-1")).toBeNull();
     expect(await fresh.put("key-1", "new")).toMatchObject({ kind: "written", isCreated: true });
-    expect(fixture.coordinator.members()).toEqual(NODES.slice(0, 3));
+    expect(fixture.coordinator.state().nodes.map(({ id }) => id)).toEqual(NODES.slice(0, 3));
   });
 });
 

@@ -66,7 +66,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
             empty="The ring has no nodes yet. The first write creates it."
             columns={{
               Node: ({ id }) => id,
-              State: ({ state }) => state,
+              State: ({ state, detail }) => (detail ? `${state}. ${detail}` : state),
               Leads: ({ partitions }) => partitions.leader,
               Follows: ({ partitions }) => partitions.follower,
             }}
