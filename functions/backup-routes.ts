@@ -16,6 +16,7 @@ import { invalid } from "./http/problems/common-problems.ts";
 import { ErrorReply } from "./http/problems/problem.ts";
 import { empty, json } from "./http/reply.ts";
 import { NextNames } from "./http/request/names.ts";
+import { objectPolicyTenants } from "./rate-limiting/durable-object/policy-tenants.ts";
 import {
   configuredShardTenants,
   isScanPosition,
@@ -26,7 +27,7 @@ import {
 import type { TenantSource } from "./runtime/tenant-source.ts";
 
 /** A cursor is the index of a tenant source (one digit), followed by that source's own cursor. */
-const CURSOR = /^(?:0|1\d*|[23][ -~]*)$/;
+const CURSOR = /^(?:0|1\d*|[234][ -~]*)$/;
 const CURSOR_RULE = "must be the `cursor` of the previous page";
 const Cursor = z
   .string()
@@ -41,11 +42,11 @@ const TENANTS = {
   query: z.strictObject({
     cursor: Cursor.default("0"),
     with: z
-      .enum(["stores", "ring", "quorum", "shards", "boards", "topics", "policies"])
+      .enum(["stores", "ring", "quorum", "shards", "boards", "topics", "policies", "items"])
       .optional()
       .meta({
         description:
-          "List only the tenants that have such data, even if a tooling mount does not serve its pattern. The ring, the quorum and the shards are searched only with this. `policies` finds those in Redis",
+          "List only the tenants that have such data, even if a tooling mount does not serve its pattern. The ring, the quorum and the shards are searched only with this. A Worker that does not bundle the items can find only those that Redis has cached",
       }),
   }),
   replies: {
@@ -80,24 +81,33 @@ const VALIDATE = {
   problems: { 400: ["bad_body"] },
 } as const;
 
-/** The sources that belong to one pattern. Each is undefined unless its pattern is served. */
+/** The sources that belong to one pattern. Each is undefined unless its pattern is served or, for items, bundled. */
 interface PatternSources {
   readonly stores: TenantSource | undefined;
   readonly items: TenantSource | undefined;
+  readonly bundledItems?: TenantSource | undefined;
   readonly shards: TenantSource | undefined;
 }
 
 export const backupRoutes = (
   routes: () => readonly RouterRoute[],
-  { stores, items, shards = configuredShardTenants }: PatternSources,
+  { stores, items, bundledItems = items, shards = configuredShardTenants }: PatternSources,
 ): Endpoint[] => [
   endpoint("GET /tenants", TENANTS, async ({ deps, principal, query }) => {
     const { cursor } = query;
-    if (query.with && query.with !== "stores" && !isScanPosition(cursor.slice(1)))
+    const isInObjects = deps.config.limitStore.kind === "objects";
+    const policies = isInObjects ? objectPolicyTenants : mainRedisTenants("rate-limiting");
+    const search =
+      query.with &&
+      { ...SEARCHES, shards, policies, items: bundledItems ?? mainRedisTenants("cache-aside") }[
+        query.with
+      ];
+    const isScan =
+      search && ![boundStoreTenants, objectPolicyTenants, bundledItems].includes(search);
+    if (isScan && !isScanPosition(cursor.slice(1)))
       return invalid("bad_query", [{ at: "query.cursor", message: CURSOR_RULE }]);
-    const sources = query.with
-      ? [...COMMON_SOURCES, { ...SEARCHES, shards }[query.with]]
-      : [...COMMON_SOURCES, stores, items];
+    const sources = [...COMMON_SOURCES, ...(search ? [search] : [stores, items])];
+    if (!search && isInObjects) sources.push(objectPolicyTenants);
     const at = Math.max(Number(cursor[0]), query.with ? COMMON_SOURCES.length : 0);
     const { names = [], next = null } = (await sources[at]?.(deps, cursor.slice(1))) ?? {};
     const tenants = [...new Set(names)].filter((name) => PLAIN_NAME.test(name));
@@ -130,7 +140,6 @@ const SEARCHES = {
   quorum: nodeTenants("quorum-consistency"),
   boards: mainRedisTenants("leaderboard"),
   topics: mainRedisTenants("line-streams"),
-  policies: mainRedisTenants("rate-limiting"),
 };
 
 /**

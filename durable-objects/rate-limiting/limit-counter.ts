@@ -31,7 +31,9 @@ import { registerExportedClass } from "../binding-fallback.ts";
 import { setAlarm, wakeBy } from "../set-alarm.ts";
 import { type RunStep, runIfExpected } from "./expected-policy.ts";
 import { STEPS } from "./operations.ts";
+import { hasPolicies } from "./policies.ts";
 import { createRows, Rows, sweep } from "./rows.ts";
+import { addTenant, listTenants, type RegistryStub, registerTenant } from "./tenant-registry.ts";
 
 /**
  * The delay between a write and the sweep of expired rows. Each deletion is billed as a written row, and the delay
@@ -53,7 +55,7 @@ const STORAGE_FULL_SWEEP_INTERVAL_MS = 60_000;
 const BINDING = "LIMIT_COUNTER";
 
 interface Peers {
-  getByName(name: string): { readonly perform: RunStep };
+  getByName(name: string): RegistryStub & { readonly perform: RunStep };
 }
 
 registerExportedClass("LimitCounter");
@@ -63,6 +65,7 @@ export class LimitCounter<Env extends WorkerEnv = WorkerEnv> extends DurableObje
   /** Counts writes since the last sweep, or since the object started. */
   #writes = 0;
   #nextFullSweepMs = 0;
+  #hasTriedToRegister = false;
 
   constructor(ctx: DurableObjectState, env: Env) {
     super(ctx, env);
@@ -70,10 +73,13 @@ export class LimitCounter<Env extends WorkerEnv = WorkerEnv> extends DurableObje
   }
 
   async perform<Name extends StepName>(step: Name, call: CallOf<Name>): Promise<ReplyOf<Name>> {
+    // Before the policy is stored, so that no backup can miss it.
+    if (step === "putPolicy") await registerTenant(this.ctx, this.#peers());
     const { storage } = this.ctx;
     const nowMs = Date.now();
     const rows = new Rows(storage.sql, nowMs);
     const reply = STEPS[step]({ rows, nowMs }, call);
+    if (step === "policyTexts" || step === "readPolicies") this.#registerEarlierPolicies(rows);
     if (this.#save(rows, nowMs)) await this.#scheduleSweep(nowMs);
     return reply;
   }
@@ -85,8 +91,7 @@ export class LimitCounter<Env extends WorkerEnv = WorkerEnv> extends DurableObje
   async performIfExpected<Name extends StepName>(
     guessedStep: GuessedStep<Name>,
   ): Promise<VerifiedReply<Name> | null> {
-    const peers: Peers | undefined =
-      exportedNamespace<Peers>(BINDING) ?? Reflect.get<WorkerEnv, string>(this.env, BINDING);
+    const peers = this.#peers();
     if (peers === undefined) return null;
     return await runIfExpected(guessedStep, {
       policies: (step, call) => peers.getByName(guessedStep.policiesObject).perform(step, call),
@@ -94,11 +99,32 @@ export class LimitCounter<Env extends WorkerEnv = WorkerEnv> extends DurableObje
     });
   }
 
+  /** Adds a tenant to the registry of those that have stored a policy. */
+  addTenant(tenant: string): Promise<void> {
+    return addTenant(this.ctx.storage, tenant);
+  }
+
+  /** Returns a page of that registry. */
+  listTenants(after: string): Promise<string[]> {
+    return listTenants(this.ctx.storage, after);
+  }
+
   /** Deletes expired rows an hour or more after a write. When idle, it fires once more, after the last row expires. */
   override async alarm(): Promise<void> {
     this.#writes = 0;
     const atMs = sweep(this.ctx.storage.sql, Date.now());
     if (atMs !== null) await setAlarm(this.ctx.storage, atMs);
+  }
+
+  #peers(): Peers | undefined {
+    return exportedNamespace<Peers>(BINDING) ?? Reflect.get<WorkerEnv, string>(this.env, BINDING);
+  }
+
+  /** Policies from before format 22 are registered when they are read. A failure is retried after the next wake-up. */
+  #registerEarlierPolicies(rows: Rows): void {
+    if (this.#hasTriedToRegister || !hasPolicies(rows)) return;
+    this.#hasTriedToRegister = true;
+    this.ctx.waitUntil(registerTenant(this.ctx, this.#peers()));
   }
 
   async #scheduleSweep(nowMs: number): Promise<void> {

@@ -77,6 +77,10 @@ export function deletePolicy(
   });
 }
 
+export function hasPolicies(rows: StepContext["rows"]): boolean {
+  return rows.named(POLICIES_ROW).entries.length > 0;
+}
+
 export function readPolicies(
   { rows }: StepContext,
   { name: nameFilter }: CallOf<"readPolicies">,

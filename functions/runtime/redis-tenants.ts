@@ -13,11 +13,11 @@ import type { Deps } from "./deps.ts";
 import { TENANT_PAGE_KEYS, type TenantSource } from "./tenant-source.ts";
 
 /**
- * Captures the tenant in the `storeKey` of a board, a topic, a tenant's policies, or a record of the ring, the quorum or
- * the shards. The internal keys of the last two have an empty tenant.
+ * Captures the tenant in the `storeKey` of a board, a topic, a tenant's policies, a cached item, or a record of the ring,
+ * the quorum or the shards. The internal keys of the last two have an empty tenant.
  */
 const TENANT_IN_KEY =
-  /^[^:]+:(?:(?:leaderboard|line-streams):-:|rate-limiting:-:(?=[^:]+:policies$)|coordinator-ring:[^:]+:(?=[^:]+:record:)|(?:quorum-consistency|sharding-replica):[^:]+:)([^:]+)/;
+  /^[^:]+:(?:(?:leaderboard|line-streams):-:|rate-limiting:-:(?=[^:]+:policies$)|cache-aside:-:(?=[^:]+:data:)|coordinator-ring:[^:]+:(?=[^:]+:record:)|(?:quorum-consistency|sharding-replica):[^:]+:)([^:]+)/;
 
 /** Scans one page of a database. The `glob` matches what follows the instance in a key. */
 export async function scanTenants(

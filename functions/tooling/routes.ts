@@ -13,6 +13,7 @@ import type { AppEnv } from "../http/app-env.ts";
 import { type Endpoint, mapSpec, withPrefix } from "../http/endpoint.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { callerByKey, toHono } from "../http/hono-routes.ts";
+import { bundledTenants } from "../http/mountable-routes.ts";
 import { listRoutes } from "../http/not-found.ts";
 import { notFound, toProblem } from "../http/problems/common-problems.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
@@ -50,6 +51,7 @@ export function toolingRoutes(patterns: readonly Pattern<string>[]): Hono<AppEnv
     ...backupRoutes(() => app.routes, {
       stores: getTenantSource("bloom-sstable"),
       items: getTenantSource("cache-aside"),
+      bundledItems: bundledTenants.get("cache-aside"),
       shards: getTenantSource("sharding-replica"),
     }),
     ...[...byId.values()].flatMap(({ id, endpoints }) =>

@@ -16,12 +16,13 @@ import { empty, json, jsonText } from "../../http/reply.ts";
 import { buildOpAsync } from "../../http/request/idempotency-key.ts";
 import { isUnchanged, parsePrecondition } from "../../http/request/precondition.ts";
 import { withReplyMemory } from "../../http/request/reply-memory.ts";
-import { getPostgres } from "../../runtime/postgres.ts";
+import { getPostgres, postgresPort } from "../../runtime/postgres.ts";
 import type { TenantSource } from "../../runtime/tenant-source.ts";
 import type { CacheEntry } from "../entry.ts";
 import { expectMiss } from "../lookup.ts";
 import { listItems, listItemTenants } from "../postgres/item-list.ts";
 import { TOO_MANY_OPS } from "../postgres/items.ts";
+import { findItemsTable } from "../postgres/table-status.ts";
 import type { ItemWrites } from "../postgres/write-many.ts";
 import { readItem, readUncached, type Source } from "../read.ts";
 import { readItems } from "../read-many.ts";
@@ -260,6 +261,9 @@ function toItemResponse(
 export const itemTenants: TenantSource = async (deps, after) => {
   const { databaseUrl, instance, isWithoutRedis } = deps.config;
   if (databaseUrl === null || isWithoutRedis) return null;
+  // The listing would create the tables, in a database that may be only the app's own.
+  if (after === "" && (await findItemsTable(postgresPort(deps.isolate, deps))) === "lost")
+    return null;
   const names = await attemptRead(deps.attempts, (timeoutMs) =>
     listItemTenants(getCacheStores(deps).postgres, { instance, after }, timeoutMs),
   );

@@ -8,21 +8,19 @@ type TenantQuery = NonNullable<Operations["GET /tenants"]["input"]["query"]>;
 
 const DATA_OF = {
   "bloom-sstable": "stores",
+  "cache-aside": "items",
   "coordinator-ring": "ring",
   leaderboard: "boards",
   "line-streams": "topics",
   "quorum-consistency": "quorum",
   "rate-limiting": "policies",
   "sharding-replica": "shards",
-} as const satisfies Partial<Record<ExportablePattern, TenantQuery["with"]>>;
-
-/** Items are missing, because only a mount that serves them has the Postgres driver. */
-export type SearchablePattern = keyof typeof DATA_OF;
+} as const satisfies Record<ExportablePattern, TenantQuery["with"]>;
 
 /** Returns the tenants that have data in a pattern, or without one the common list, which omits replicated keys. */
 export async function listTenants(
   client: TargetClient,
-  pattern?: SearchablePattern,
+  pattern?: ExportablePattern,
 ): Promise<string[]> {
   const tenants = new Set<string>();
   for await (const tenant of readTenants(client, pattern)) tenants.add(tenant);
@@ -32,7 +30,7 @@ export async function listTenants(
 /** In the common list, the tenants of the API keys come first, and need no database. A tenant can appear several times. */
 export async function* readTenants(
   client: TargetClient,
-  pattern?: SearchablePattern,
+  pattern?: ExportablePattern,
 ): AsyncGenerator<string> {
   for (let cursor: string | null = "0"; cursor !== null; ) {
     const query: TenantQuery = { ...(pattern && { with: DATA_OF[pattern] }), cursor };

@@ -40,7 +40,7 @@ export function describeExclusions({ patterns, mount }: Selection): string {
     ],
     [
       has("rate-limiting"),
-      "policies in Durable Objects whose tenant has no API key and no other data. Export them with --tenant",
+      "policies in Durable Objects that an old version stored and that are unused since, if their tenant has no API key and no other data. Export them with --tenant",
     ],
   ];
   const lines = kinds.filter(([applies]) => applies).map(([, text]) => `  - ${text}`);

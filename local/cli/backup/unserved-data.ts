@@ -4,7 +4,7 @@ import { listTenants } from "./list-tenants.ts";
 import { ServiceFailed } from "./pattern-adapter.ts";
 import { EXPORTABLE_PATTERNS, type ExportablePattern } from "./patterns/patterns.ts";
 
-/** Returns a sentence for each pattern that has or may have such data, followed by the remedy. */
+/** Returns a sentence for each pattern that has such data, followed by the remedy. */
 export async function describeUnservedData(backup: BackupOptions): Promise<string[]> {
   if (backup.patterns !== null) return [];
   const served = servedPatterns(backup);
@@ -28,8 +28,6 @@ export async function describeUnservedData(backup: BackupOptions): Promise<strin
 }
 
 async function describeLack(backup: BackupOptions, pattern: ExportablePattern) {
-  if (pattern === "cache-aside")
-    return "The backup may lack items: the Worker has a DATABASE_URL, but its tooling mount cannot look for them.";
   const found = await listTenants(backup.clientOf(), pattern);
   const tenants = found.filter((tenant) => backup.tenants?.includes(tenant) ?? true);
   if (tenants.length === 0) return null;

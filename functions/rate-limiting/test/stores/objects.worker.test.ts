@@ -163,7 +163,8 @@ describe("the store of a deployment", () => {
       .rateLimit("api", { ...HOURLY, onError: "closed" })
       .check("ann");
     const created = (await listDurableObjectIds(env.LIMIT_COUNTER)).length - before.length;
-    expect(created).toBe(dependency === "redis" ? 0 : 2);
+    // The policies, one of the counters, and the registry of tenants.
+    expect(created).toBe(dependency === "redis" ? 0 : 3);
   });
 
   it.for([

@@ -288,8 +288,7 @@ describe("an export", () => {
     await expect(exportAll(backupOf({ mount, tenants: [tenant] }))).rejects.toThrow(
       `from "edge-kv-patterns/${pattern}", add it`,
     );
-    // Without the Postgres driver, a mount cannot tell that a tenant has no items.
-    if (pattern !== "cache-aside") await exported({ mount, tenants: ["main"] });
+    await exported({ mount, tenants: ["main"] });
   });
 
   // Last, because the Worker remembers the outages.

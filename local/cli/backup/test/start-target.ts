@@ -7,7 +7,16 @@ import { moduleWorker, QUIET, startMiniflare } from "../../../testing/processes/
 
 export const OPERATOR_KEY = "key-of-the-operator";
 
+const STORES_ONLY = `import { bloomSstable } from "./functions/bloom-sstable/index.ts";
+  import { withTooling } from "./functions/tooling/index.ts";
+  export { LimitCounter, MetricsHub, SstableStore } from "./durable-objects/index.ts";
+  export default withTooling({}, { patterns: [bloomSstable] });`;
+
 const SOURCES = {
+  storesOnly: STORES_ONLY,
+  storesAndLibrary: `${STORES_ONLY}
+    import { patterns } from "./functions/library/patterns.ts";
+    globalThis.patterns = patterns;`,
   service: `export * from "./functions/index.ts"; export { default } from "./functions/index.ts";`,
   app: `import { Hono } from "hono";
     import { bloomSstable } from "./functions/bloom-sstable/index.ts";
@@ -37,10 +46,10 @@ export async function startTarget(
   const worker = {
     ...moduleWorker(await bundleSource(SOURCES[kind], { dir: ROOT })),
     bindings: {
+      INSTANCE: randomUUID(),
       ...("UPSTASH_REDIS_REST_URL" in secrets && { RATE_LIMIT_STORE: "redis" }),
       ...secrets,
       API_KEYS: JSON.stringify([apiKey]),
-      INSTANCE: randomUUID(),
     },
     durableObjects: {
       LIMIT_COUNTER: { className: "LimitCounter", useSQLite: true },
