@@ -8,7 +8,8 @@ import { IsolateMemory } from "../write/isolate-memory.ts";
 import { TestStore } from "./store.ts";
 
 const NOW_MS = 1_000_000;
-const ROW_BYTES_MAX = 2_000_000;
+/** A row can hold 2 MB, of which the writes of one batch can take 1.5 MB. */
+const RESULT_BYTES_MAX = 500_000;
 /** Each value takes over twenty characters. */
 const INCREMENTS = Array.from({ length: 1_000 }, (_, at) => ({ key: `${at}`, by: -1 / 7e5 }));
 
@@ -42,9 +43,9 @@ it.for([
   for (const step of [async () => {}, () => store.lsm.flush()]) {
     await step();
     const sizes = store.sql.all<{ bytes: number }>(
-      "SELECT length(known) AS bytes FROM ops UNION SELECT length(known) + length(bytes) FROM wal",
+      "SELECT length(known) AS bytes FROM ops UNION SELECT length(known) FROM wal",
     );
-    expect(Math.max(...sizes.map(({ bytes }) => bytes))).toBeLessThan(ROW_BYTES_MAX / 2);
+    expect(Math.max(...sizes.map(({ bytes }) => bytes))).toBeLessThan(RESULT_BYTES_MAX);
     store = store.restarted();
     expect(await send(store, count, options)).toEqual(results);
   }
