@@ -147,7 +147,7 @@ it("sells credits to the holders of API keys", async () => {
     return `import apiKeys from "./api-keys";\nimport credits from "./credits";\n${mounted}`;
   });
   edit("src/line-streams.ts", (text) => {
-    const combined = text.replace("= consumers({", "= consumers<Env>({ ...handlers,");
+    const combined = text.replace("= consumers({", "= consumers<Env>(handlers, {");
     return `import { handlers } from "./credits";\n${combined}`;
   });
   expect(await typeFaults()).toBe("");
