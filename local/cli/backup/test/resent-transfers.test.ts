@@ -167,7 +167,8 @@ it("ignores a resend that arrives before the keys are restored", async () => {
   await original.send(transfers);
   const [folder, bank] = [await backUp(original), original.lose()];
   await importAll(
-    bank.options(folder, (request) => request === "POST batch" && bank.send(transfers)),
+    // Only some, because all of them would rebuild the same balances without any record.
+    bank.options(folder, (request) => request === "POST batch" && bank.send(transfers.slice(0, 2))),
   );
   expect(await bank.balances()).toEqual(balancesAfter(transfers));
 });
