@@ -22,11 +22,12 @@ const KEYS = {
 interface AppOptions {
   readonly source: string;
   readonly redis?: TestRedis | undefined;
+  readonly secrets?: Readonly<Record<string, string>>;
   /** The class of each Durable Object binding. */
   readonly objects: Readonly<Record<string, string>>;
 }
 
-async function startApp({ source, redis, objects }: AppOptions) {
+async function startApp({ source, redis, secrets, objects }: AppOptions) {
   const keys = Object.entries(KEYS).map(([id, scopes]) => {
     return { id, scopes, tenant: "main", sha256: createHash("sha256").update(id).digest("hex") };
   });
@@ -34,6 +35,7 @@ async function startApp({ source, redis, objects }: AppOptions) {
     ...moduleWorker(await bundleSource(source, { dir: import.meta.dirname })),
     bindings: {
       ...(redis && { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token }),
+      ...secrets,
       API_KEYS: JSON.stringify(keys),
       INSTANCE: randomUUID().slice(0, 8),
     },

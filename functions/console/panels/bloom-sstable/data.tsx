@@ -82,7 +82,7 @@ function Health({ kv, store }: StoreProps) {
         />
       </div>
       <Verify kv={kv} store={store} />
-      <Fold title="If data is corrupt and you cannot rewrite it">
+      <Fold title="If data is corrupt and you cannot rewrite it" scope="admin">
         <Command
           label="Drop the corrupt data"
           scope="admin"

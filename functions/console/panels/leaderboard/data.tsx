@@ -145,7 +145,7 @@ function StoredBoard({
       <Fold title="Rank friends against each other">
         <Friends key={ranking.id} {...{ kv, path, ranking }} />
       </Fold>
-      <Fold title="Empty or delete the board">
+      <Fold title="Empty or delete the board" scope="admin">
         <div class="actions">
           <Command
             label="Remove all entries"

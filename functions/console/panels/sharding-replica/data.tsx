@@ -92,7 +92,7 @@ function Shards({ kv }: KvProps) {
   return (
     <Loaded
       load={() => kv.request("GET /sharding-replica/shards")}
-      pollDelayMs={({ shards }) => (shards.some(isMoving) ? 1_000 : 10_000)}
+      pollDelayMs={({ shards }) => (shards.some(isMoving) ? 1_000 : 30_000)}
     >
       {({ shards, unused }) => (
         <>

@@ -1,6 +1,8 @@
 /** @module Components of data views: definition lists, tables and collapsible sections. */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
+import type { Scope } from "../../../../shared/config/scopes-and-tenants.ts";
+import { useScope } from "./viewed-target.ts";
 
 /** A definition list. Entries whose value is undefined or false are omitted. */
 export function Facts({ of }: { readonly of: Readonly<Record<string, ComponentChildren>> }) {
@@ -78,9 +80,18 @@ export function Table<Row>({ title, rows, columns, keyOf, actions, empty }: Tabl
   );
 }
 
+interface FoldProps {
+  readonly title: string;
+  /** For a section with nothing but buttons: it is hidden like them if the API key is known to lack this scope. */
+  readonly scope?: Scope;
+  readonly children: ComponentChildren;
+}
+
 /** A collapsible section. Its content is rendered, and so loads its data, only while it is open. */
-export function Fold(props: { readonly title: string; readonly children: ComponentChildren }) {
+export function Fold(props: FoldProps) {
   const isOpen = useSignal(false);
+  const isAllowed = useScope(props.scope ?? "read");
+  if (props.scope !== undefined && !isAllowed) return null;
   return (
     <details class="fold" onToggle={({ currentTarget }) => (isOpen.value = currentTarget.open)}>
       <summary>{props.title}</summary>
