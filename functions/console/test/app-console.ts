@@ -22,12 +22,12 @@ const KEYS = {
 interface AppOptions {
   readonly source: string;
   readonly redis?: TestRedis | undefined;
-  readonly secrets?: Readonly<Record<string, string>>;
+  readonly vars?: Readonly<Record<string, string>>;
   /** The class of each Durable Object binding. */
   readonly objects: Readonly<Record<string, string>>;
 }
 
-async function startApp({ source, redis, secrets, objects }: AppOptions) {
+async function startApp({ source, redis, vars, objects }: AppOptions) {
   const keys = Object.entries(KEYS).map(([id, scopes]) => {
     return { id, scopes, tenant: "main", sha256: createHash("sha256").update(id).digest("hex") };
   });
@@ -35,7 +35,7 @@ async function startApp({ source, redis, secrets, objects }: AppOptions) {
     ...moduleWorker(await bundleSource(source, { dir: import.meta.dirname })),
     bindings: {
       ...(redis && { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token }),
-      ...secrets,
+      ...vars,
       API_KEYS: JSON.stringify(keys),
       INSTANCE: randomUUID().slice(0, 8),
     },

@@ -25,7 +25,10 @@ describe("the console with a read-only key", { tags: "browser" }, () => {
   const { client, open } = useAppConsole({
     source: APP,
     redis,
-    secrets: { SESSION_SECRETS: JSON.stringify({ k1: "a".repeat(32) }) },
+    vars: {
+      SESSION_SECRETS: JSON.stringify({ k1: "a".repeat(32) }),
+      RATE_LIMIT_STORE: "redis",
+    },
     objects: { ...OBJECTS, METRICS_HUB: "MetricsHub" },
   });
 
