@@ -52,6 +52,27 @@ const outcomeOf = (work: Promise<unknown>) =>
     (error: unknown) => (error instanceof UpstreamError ? error.outcome : error),
   );
 
+it.for([
+  ["five", '[3,1798294192330,"ann","k","7"]'],
+  ["seven", '[3,1798294192330,"ann","k","7","Status 500",0]'],
+])(
+  "a dead letter of an earlier release, with %s elements, keeps its first id through redrives",
+  async ([, letter = ""], { expect }) => {
+    const topic = await calls.newTopic();
+    await calls.newGroup(topic, { maxDeliveries: 1 });
+    const keys = fixture.keys(topic).group("group");
+    await fixture.inspect().command(["HSET", keys.letters, "1-0-0", letter]);
+    await fixture.inspect().command(["ZADD", keys.dead, 1, "1-0-0"]);
+    for (const _redrive of [1, 2]) {
+      await redriveAll(fixture.request(), OF(topic));
+      const messages = await calls.take(topic);
+      expect(messages).toMatchObject([{ firstId: "1-0-0", key: "k", payload: "7" }]);
+      await calls.settle(topic, messages, nack());
+      await calls.take(topic);
+    }
+  },
+);
+
 describe("the messages that one group redrives", () => {
   it("do not delay the messages of another group", async ({ expect }) => {
     const topic = await calls.newTopic();
