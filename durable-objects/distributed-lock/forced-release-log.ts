@@ -41,6 +41,11 @@ export class ForcedReleaseLog {
     );
   }
 
+  has(lock: string, fence: number): boolean {
+    const query = "SELECT seq FROM forced WHERE lock = ? AND fence = ? LIMIT 1";
+    return readRows(this.#sql, query, lock, fence).length > 0;
+  }
+
   /** Returns the entries after `seq`, oldest first. */
   after(seq: number, limit: number): readonly ForcedRelease[] {
     const query = "SELECT * FROM forced WHERE seq > ? ORDER BY seq LIMIT ?";

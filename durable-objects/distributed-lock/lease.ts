@@ -62,6 +62,11 @@ export function remainingLeaseMs(lease: Lease | null, nowMs: number): number {
   return Math.max(0, Math.min(lease.endsAtMs - nowMs, lease.ttlMs));
 }
 
+/** Returns the fencing token in a lease ID, or -1 if the ID is malformed. */
+export function fenceOf(lease: string): number {
+  return Number(lease.split(".").at(-2)) || -1;
+}
+
 /** Returns all locks of a lease, given one of them. */
 export function leaseLocks(lock: string, { locks }: Pick<Lease, "locks">): readonly string[] {
   return locks ?? [lock];

@@ -5,7 +5,7 @@
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { WAITERS_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
 import type { ForcedReleaseLog } from "./forced-release-log.ts";
-import { leaseLocks, remainingLeaseMs } from "./lease.ts";
+import { fenceOf, leaseLocks, remainingLeaseMs } from "./lease.ts";
 import { LeaseStore } from "./lease-store.ts";
 import type { LockPage } from "./lock-rows.ts";
 import { computeLockState, type HeldLocks, type LockState } from "./lock-state.ts";
@@ -40,7 +40,8 @@ export type ForceResult = { readonly trips: number } & (
 export type StateResult = Pick<CallCost, "trips"> &
   ((LockState & { readonly kind: "found" }) | TooFewNodes);
 
-export type ReleaseResult = "released" | "not_held";
+/** `lost` means that the lease expired or was forced. With `not_held`, an earlier request may have released it. */
+export type ReleaseResult = "released" | "lost" | "not_held";
 
 export class LockSpace {
   readonly #deps: LockSpaceDeps;
@@ -120,9 +121,10 @@ export class LockSpace {
   release(lock: string, lease: string, op: string): ReleaseResult {
     const slot = this.#leases.findSlot(lock, lease);
     const current = this.#leases.getLease(slot);
-    if (current?.lease !== lease) return "not_held";
-    if (current.state === "over") return current.endedBy === op ? "released" : "not_held";
-    if (remainingLeaseMs(current, this.#deps.clock()) === 0) return "not_held";
+    if (current?.lease === lease && current.endedBy === op) return "released";
+    if (current?.lease !== lease || current.state === "over")
+      return this.#deps.forceLog.has(lock, fenceOf(lease)) ? "lost" : "not_held";
+    if (remainingLeaseMs(current, this.#deps.clock()) === 0) return "lost";
     this.#scheduler.end(slot, current, op);
     return "released";
   }

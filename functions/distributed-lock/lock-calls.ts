@@ -295,7 +295,7 @@ function subtractTravelTime<Result extends CallCost & { readonly expiresInMs: nu
   return { ...result, expiresInMs: Math.max(0, result.expiresInMs - travelMs) };
 }
 
-export type ReleaseOutcome = "released" | "not_held" | "ambiguous";
+export type ReleaseOutcome = "released" | "lost" | "not_held" | "ambiguous";
 
 /**
  * Releases a lease with all its locks, given any one of them. `ambiguous` means that the lease is not held, possibly

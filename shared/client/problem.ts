@@ -40,7 +40,10 @@ export interface Problem<Code extends string = string> {
   }[];
   /** For a key-value write: the first key or item ID whose condition or increment failed. */
   readonly key?: string;
-  /** For a failed condition or increment: no attempt with this idempotency key was applied in the last minute. */
+  /**
+   * For a failed condition or increment: no attempt with this idempotency key was applied in the last minute. For the
+   * release of a lock: the lease expired or was forced before any release.
+   */
   readonly neverApplied?: boolean;
   /** With `retry_too_late`, or in place of `neverApplied` on a busy key: no such attempt was applied in this many milliseconds. */
   readonly remembersMs?: number;

@@ -231,6 +231,7 @@ export const distributedLockRoutes = [
   endpoint("POST /{space}/locks/{name}/release", RELEASE, async (call) => {
     const { name } = call.params;
     const kind = await release(createLockContext(call), name, call.body.lease);
+    if (kind === "lost") return reject("not_held", { members: { neverApplied: true } });
     return kind === "released" ? json({ released: true }, 200) : reject(kind);
   }),
   endpoint("POST /{space}/acquire", ACQUIRE_ALL, (call) => {

@@ -96,6 +96,35 @@ describe.concurrent("work under a lock", () => {
     await expect(running).rejects.toThrow(LockLost);
   });
 
+  it.for([
+    { isForced: false, isTaken: false, expected: "done" },
+    { isForced: false, isTaken: true, expected: "done" },
+    { isForced: true, isTaken: false, expected: "LockLost" },
+    { isForced: true, isTaken: true, expected: "LockLost" },
+  ])(
+    "ends with $expected if its release arrives twice (forced: $isForced, taken again: $isTaken)",
+    async ({ isForced, isTaken, expected }, { expect }) => {
+      const space = newSpace();
+      const repeating: LockService = {
+        ...service,
+        async fetch(url, init) {
+          if (url.endsWith("/release")) {
+            await (await service.fetch(url, init)).text();
+            if (isTaken) await withLock(service, optionsOf("bob", space), () => {});
+          }
+          return await service.fetch(url, init);
+        },
+      };
+      const options = { ...optionsOf("ann", space), ttlMs: 300_000 };
+      const running = withLock(repeating, options, async () => {
+        const force = { method: "DELETE", headers: { Authorization: `Bearer ${service.key}` } };
+        if (isForced) await service.fetch(`http://x/distributed-lock/${space}/locks/a`, force);
+        return "done";
+      });
+      expect(await running.catch((error) => error.name)).toBe(expected);
+    },
+  );
+
   it("ends at its maxHoldMs despite heartbeats, and is notified before the next owner starts", async ({
     expect,
   }) => {

@@ -35,7 +35,7 @@ export const ProblemSchema = z
     }),
     neverApplied: z.boolean().optional().meta({
       description:
-        "For a failed condition or increment: no request with this Idempotency-Key was applied in the last minute",
+        "For a failed condition or increment: no request with this Idempotency-Key was applied in the last minute. For the release of a lock: the lease expired or was forced before any release",
     }),
     remembersMs: z.int().optional().meta({
       description:

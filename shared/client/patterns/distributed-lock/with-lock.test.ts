@@ -453,11 +453,15 @@ describe("`withLock`", () => {
 
 describe("a loss that no heartbeat has noticed", () => {
   const gone = () => json({ code: "not_held", retryable: false, status: 409 }, 409);
-  const late = () => new Promise((resolve) => setTimeout(resolve, 2 * OPTIONS.ttlMs, gone()));
+  const lost = () =>
+    json({ code: "not_held", retryable: false, status: 409, neverApplied: true }, 409);
+  const late = () => new Promise((resolve) => setTimeout(resolve, 2 * OPTIONS.ttlMs, lost()));
   const dropped = () => Promise.reject(new TypeError("fetch failed"));
 
   it.for([
-    ["the lease was forced", 0, [gone], "LockLost"],
+    ["the lease was forced", 0, [lost], "LockLost"],
+    ["the lease was forced, and the release was retried", 0, [dropped, lost], "LockLost"],
+    ["the network repeated the release", 0, [gone], "done"],
     ["blocking work outlasted it", 200, [gone], "LockLost"],
     ["blocking work outlasted it, and the service is down", 200, [dropped], "LockLost"],
     ["another thread renewed it for blocking work", 200, [() => json({})], "done"],
@@ -770,6 +774,11 @@ describe("`holdUntilBodyEnds`", () => {
     await lock(work, { holdUntilBodyEnds: false, signal: new AbortController().signal });
     await sleep(60_000);
     expect(events).toEqual(Array(2).fill("release at 0"));
+  });
+
+  it("is off for an event stream that the work has read", async ({ expect }) => {
+    const response = new Response("data: 1\n\n", EVENTS);
+    expect(await scene().lock(() => response.text().then(() => response), {})).toBe(response);
   });
 
   it("is on for an event stream, whose visitor may have left", async ({ expect }) => {
