@@ -204,6 +204,20 @@ describe("npm run deploy", () => {
     expect(calls).toEqual(["deploy --dry-run"]);
   });
 
+  it("stops an environment without an INSTANCE, unless a secret sets it", async ({ expect }) => {
+    const editConfig = (text: string) =>
+      text.replace(/^# \[env\.staging\.vars\].*/ms, (example) =>
+        example.replace(/^# INSTANCE.*/m, "").replace(/^# ?/gm, ""),
+      );
+    const staging = { editConfig, argv: ["--env", "staging"] };
+    const stopped = await deploy({ ...staging, secretList: ALL_SET });
+    expect(stopped.output).toContain("Set INSTANCE in env.staging.vars");
+    expect([stopped.code, stopped.calls.length]).toEqual([1, 1]);
+    const secretList = secretListCommand([...REQUIRED_SECRETS, "INSTANCE"]);
+    const { calls, output } = await deploy({ ...staging, secretList });
+    expect(calls.at(-1), output).toBe("deploy --env staging");
+  });
+
   it("reports a missing environment or secrets file", async ({ expect }) => {
     const env = await deploy({ secretList: ALL_SET, argv: ["--env", "nowhere"] });
     expect(env.output).toContain("wrangler.toml has no [env.nowhere]");

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { dirname, join, posix, relative, resolve } from "node:path";
 import { DATA_DIR_NAME } from "../../command-support/install-location.ts";
+import { getDependency, installedManifest } from "../../command-support/manifest.ts";
 import {
   ALL_CLASSES,
   needsRedis,
@@ -23,7 +24,6 @@ import { checkInstance } from "../project/instance-check.ts";
 import {
   environmentNames,
   findCfConfig,
-  hasObject,
   isConfigIgnored,
   type Project,
   SKIPPED_CF_CONFIG,
@@ -136,12 +136,16 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
 
 /** The sources need not show it, because the calls may be in another package of a workspace, or in another Worker. */
 function hasUsedPackage(project: Project, { usage }: WorkerCode): boolean {
+  const { dir, config, manifest } = project;
+  const ownNames = ["INSTANCE", "SESSION_SECRETS", ...ALL_CLASSES];
+  const dependencies = Object.keys({ ...manifest?.dependencies, ...manifest?.devDependencies });
   return (
     usage.patterns.length > 0 ||
     usage.needsRedis ||
-    ALL_CLASSES.some((name) => hasObject(project, name)) ||
-    existsSync(join(project.dir, DATA_DIR_NAME)) ||
-    Object.values(project.manifest?.scripts ?? {}).some((one) => one.includes("edge-kv-patterns"))
+    ownNames.some((name) => JSON.stringify(config).includes(`"${name}"`)) ||
+    dependencies.some((name) => getDependency(installedManifest(dir, name), "edge-kv-patterns")) ||
+    existsSync(join(dir, DATA_DIR_NAME)) ||
+    Object.values(manifest?.scripts ?? {}).some((one) => one.includes("edge-kv-patterns"))
   );
 }
 

@@ -77,3 +77,11 @@ it.for([
     expect(diffLines({ before: text, after }).join("\n")).toBe(diff);
   },
 );
+
+it("shows none of the values that a rewritten script keeps", ({ expect }) => {
+  const script = (prefix: string) =>
+    `{"deploy": "A=hunter2 build && ${prefix}wrangler deploy --var \\"B:hunter2\\" --key hunter2"}`;
+  const [, removed, added] = diffLines({ before: script(""), after: script("doctor -- ") });
+  expect(removed).not.toContain("hunter2");
+  expect(added).toBe('+{"deploy": "… build && doctor -- wrangler deploy --var \\"…\\" --key …"}');
+});

@@ -52,6 +52,9 @@ export function matchLineEndings(original: string, edited: string): string {
 
 /** A string, with the colon that makes it a key, or a comment, or a number that is assigned. */
 const LITERAL = /(["'`])(?:\\.|(?!\1)[^\\])*(?:\1:?|$)|(?:\/[/*]|(?<=\s)#).*|(?<=[:=] ?)\d+/g;
+const WORD = /[^\s"'`\\]+/g;
+/** A command, an option or `&&`, as opposed to a value. */
+const PLAIN_WORD = /^[a-z&-]+$/;
 
 /**
  * Returns the changed lines, marked with `+` and `-`. The output ends up in logs, and a user's file may hold secrets,
@@ -70,10 +73,16 @@ export function diffLines({ before, after }: Record<"before" | "after", string>)
     before: changes.filter(({ added }) => !added),
     after: changes.filter(({ removed }) => !removed),
   };
+  // A changed string, such as a script, can keep a secret too.
+  const [had, has] = ["-", "+"].map((mark) => new Set(literals(mark).join(" ").match(WORD)));
+  const hideKept = (word: string) =>
+    had?.has(word) && has?.has(word) && !PLAIN_WORD.test(word) ? "…" : word;
   return lines.map((line) =>
     line.replace(LITERAL, (literal) => {
       const change = pending[line.startsWith("-") ? "before" : "after"].shift();
-      return change?.added || change?.removed || /^".*":$/.test(literal) ? literal : "…";
+      if (/^".*":$/.test(literal)) return literal;
+      if (!change?.added && !change?.removed) return "…";
+      return literal.includes(" ") ? literal.replace(WORD, hideKept) : literal;
     }),
   );
 }

@@ -35,6 +35,15 @@ it("warns of a value that was copied from production", ({ expect }) => {
   expect(check({ ...named("shop"), env: { qa: named("shop") } }, "qa")?.isError).toBe(false);
 });
 
-it("names the value that keeps the present data", ({ expect }) => {
-  expect(check({ env: { qa: {} } }, "qa")?.fix).toMatch(/env\.qa\.vars to "qa".*set "main"/);
+it("tells a production with another name to keep its value", ({ expect }) => {
+  expect(check({ env: { live: {} } }, "live")?.fix).toMatch(
+    /env\.live\.vars\. If this is production.*"main".*Otherwise use "live"/,
+  );
+  expect(check({ ...named("shop"), env: { live: named("shop") } }, "live")?.fix).toMatch(
+    /^Keep it if this is production/,
+  );
+});
+
+it.for(["main", "preview"])("does not call the instance %s empty", (name, { expect }) => {
+  expect(check({ env: { [name]: {} } }, name)?.fix).toContain(`use "${name}-env"`);
 });

@@ -10,8 +10,8 @@ import {
 } from "./project.ts";
 
 /**
- * Only production may leave `INSTANCE` unset. That is the environment with such a name, or else the top level. Any
- * other can set it to `main`, which keeps the data in a database of its own reachable.
+ * Only production may leave `INSTANCE` unset. That is taken to be the environment with such a name, or else the top
+ * level. The real one may have any name, so the advice always says first how to keep the data.
  *
  * @param mayHaveData if true, the user must choose the value, because a new one would hide that data
  */
@@ -30,28 +30,31 @@ export function checkInstance(
   const isDeclared = environment === undefined || declared.includes(environment);
   const own = isDeclared ? valueIn(environment) : undefined;
   const subject = environment === undefined ? "The top level" : `The environment ${environment}`;
-  const risk = "On production's database, it would change its data and consume its messages.";
+  const risk =
+    "Environments that share it and a database change each other's data and consume each other's messages.";
   if (own !== undefined) {
     const url = "UPSTASH_REDIS_REST_URL";
     if (own !== valueIn(production) || valueIn(environment, url) !== valueIn(production, url))
       return null;
     return {
       isError: false,
-      problem: `${subject} has production's INSTANCE. ${risk}`,
-      fix: "Give it another value, unless it has its own database: a new value hides its present data.",
+      problem: `${subject} has the same INSTANCE as ${production ?? "the top level"}. ${risk}`,
+      fix: "Keep it if this is production, or has its own database. Otherwise give it another value, which starts empty.",
     };
   }
   const present = valueIn(environment) ?? "main";
   const others = [undefined, ...declared].filter((name) => name !== environment);
   if (!others.some((name) => (valueIn(name) ?? "main") === present)) return null;
   const problem = `${subject} does not set INSTANCE. ${risk}`;
-  const value = [valueIn(production), environment ?? "development"].filter(Boolean).join("-");
+  // `main` is the default, and `preview` belongs to Previews.
+  const name = environment?.replace(/^(main|preview)$/, "$1-env") ?? "development";
+  const value = [valueIn(production), name].filter(Boolean).join("-");
   const path = [...settingPath(project, "vars"), "INSTANCE"];
   if (!mayHaveData) return { isError: true, problem, fix: [{ path, value }] };
   const place = environment === undefined ? "vars" : `env.${environment}.vars`;
   return {
     isError: true,
     problem,
-    fix: `Set INSTANCE in ${place} to "${value}", which starts empty. If it has its own database, set "${present}" instead, because a new value hides its present data.`,
+    fix: `Set INSTANCE in ${place}. If this is production, or has its own database, keep its data with its present value: "${present}", unless a secret or the dashboard sets another. Otherwise use "${value}", which starts empty.`,
   };
 }

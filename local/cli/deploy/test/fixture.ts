@@ -11,14 +11,15 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { delimiter, join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { ROOT } from "../../../command-support/install-location.ts";
 import { createTempDir } from "../../../testing/temp-dir.ts";
 import type { DeployOutput, DeployRun } from "./deploy-again.ts";
 
-const DEPLOY = join(import.meta.dirname, "../main.ts");
 const DEPLOY_AGAIN = join(import.meta.dirname, "deploy-again.ts");
 
 export const REQUIRED_SECRETS = [
@@ -48,6 +49,8 @@ export interface DeployOptions {
   readonly network?: keyof typeof FETCH;
   /** By default all runs share one process, because each new one would load wrangler again. */
   readonly hasOwnProcess?: boolean;
+  /** Changes `wrangler.toml`, in a linked copy of the checkout. */
+  readonly editConfig?: (text: string) => string;
 }
 
 export interface Deployed {
@@ -67,6 +70,7 @@ export async function deploy({
   environment = {},
   network = "no network",
   hasOwnProcess = false,
+  editConfig,
 }: DeployOptions): Promise<Deployed> {
   const dir = createTempDir();
   const [calls, uploaded, temporary] = ["calls", "uploaded", "tmp"].map((name) => join(dir, name));
@@ -92,19 +96,31 @@ export async function deploy({
     NODE_COMPILE_CACHE,
   };
   const run = { argv, env, replaced: pathToFileURL(replaced).href };
+  const root = editConfig === undefined ? ROOT : linkCheckout(editConfig);
   return {
-    ...(await (hasOwnProcess ? runAlone(run) : runAgain(run))),
+    ...(await (hasOwnProcess || root !== ROOT ? runAlone(run, root) : runAgain(run))),
     calls: file(calls)?.trim().split("\n") ?? [],
     uploaded: file(uploaded),
     leftovers: readdirSync(temporary ?? ""),
   };
 }
 
+function linkCheckout(editConfig: (text: string) => string): string {
+  const root = createTempDir();
+  const config = "wrangler.toml";
+  for (const name of readdirSync(ROOT))
+    if (name !== config && !name.startsWith(".")) symlinkSync(join(ROOT, name), join(root, name));
+  writeFileSync(join(root, config), editConfig(readFileSync(join(ROOT, config), "utf8")));
+  return root;
+}
+
 /** Runs the command in its own process, as a user would. */
-function runAlone({ argv, env, replaced }: DeployRun): Promise<DeployOutput> {
+function runAlone({ argv, env, replaced }: DeployRun, root: string): Promise<DeployOutput> {
+  const flags = root === ROOT ? [] : ["--preserve-symlinks", "--preserve-symlinks-main"];
+  const args = [...flags, join(root, "local/cli/deploy/main.ts"), ...argv];
   const options = { env: { ...env, NODE_OPTIONS: `--import=${replaced}` } };
   return new Promise((resolve) => {
-    execFile(process.execPath, [DEPLOY, ...argv], options, (error, stdout, stderr) => {
+    execFile(process.execPath, args, options, (error, stdout, stderr) => {
       const code = error === null ? 0 : typeof error.code === "number" ? error.code : 1;
       resolve({ code, output: `${stdout}${stderr}` });
     });
