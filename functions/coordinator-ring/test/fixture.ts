@@ -171,6 +171,9 @@ export class RingWorker {
   /** Lets a test change the calls to the nodes. */
   wrap: (nodes: RingClient["nodes"]) => RingClient["nodes"] = (nodes) => nodes;
 
+  /** Lets a test delay or fail the fetches of the map that a request waits for. */
+  beforeMap = async (): Promise<void> => {};
+
   /** Lets a test give the requests another clock. */
   attempts = (deadlineMs: number): Attempts => ({
     deadline: deadlineAfter(clock, deadlineMs),
@@ -192,7 +195,7 @@ export class RingWorker {
     };
     const map = () => ({ texts: coordinator().texts(), down: coordinator().down() });
     const source: MapSource = {
-      map: async () => map(),
+      map: () => this.beforeMap().then(map),
       mapLater: (take) => take(map()),
       report: () => {},
     };

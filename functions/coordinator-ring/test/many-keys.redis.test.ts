@@ -2,7 +2,9 @@ import { beforeAll, describe, it } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
 import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/stores/use-test-stores.ts";
+import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { sleep } from "../../../shared/kernel/time.ts";
 import { placeOf, RingFixture, type RingWorker } from "./fixture.ts";
 
 const redis = useDirectRedis();
@@ -98,6 +100,37 @@ describe("a read of many keys", () => {
     await fixture.settle();
     expect(await outdated.getAll(KEYS)).toEqual(VALUES);
     expect(outdated.traffic.spent().requests).toBeLessThanOrEqual(6);
+  });
+
+  it.for([
+    ["only once for all outdated partitions", 6_000, VALUES[1]],
+    ["without losing the keys that it has read", 10_000, undefined],
+  ] as const)("waits for a hanging coordinator %s", async ([, hangsMs, outdated], { expect }) => {
+    const reader = fixture.worker();
+    await reader.getAll(KEYS);
+    let waitedMs = 0;
+    const clock = () => Date.now() + waitedMs;
+    const random = () => 0;
+    reader.attempts = (ms) => ({ deadline: deadlineAfter(clock, ms), clock, random, sleep });
+    reader.beforeMap = async () => {
+      const untilMs = waitedMs + hangsMs;
+      await sleep(1);
+      waitedMs = untilMs;
+      const dependency = "durable-object";
+      throw new UpstreamError({ dependency, fault: "timeout", outcome: "unknown" });
+    };
+    const current = placeOf(KEYS[0] ?? "").partition;
+    reader.wrap = (nodes) => ({
+      ...nodes,
+      async readAll(node, requests, bytesMax) {
+        const replies = await nodes.readAll(node, requests, bytesMax);
+        if (waitedMs > 0) return replies;
+        return replies.map((reply, at) =>
+          requests[at]?.partition === current ? reply : { kind: "stale", epoch: 1_000_000 },
+        );
+      },
+    });
+    expect((await reader.getAll(KEYS)).slice(0, 2)).toEqual([VALUES[0], outdated]);
   });
 
   it("returns no value that could still be lost", async ({ expect }) => {

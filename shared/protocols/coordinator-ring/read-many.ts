@@ -87,7 +87,15 @@ async function readInRounds(
   const staleEpochs = new Map<number, number>();
   let unresolved = places;
   for (let round = 0; round < ROUNDS_MAX && unresolved.length > 0; round += 1) {
-    for (const group of await readBatch(client, unresolved, reading, staleEpochs)) {
+    // Parallel calls fetch the map once. A partition whose newer epoch is not published keeps its cached one.
+    await Promise.allSettled([...staleEpochs].map((stale) => client.map.configurationOf(...stale)));
+    staleEpochs.clear();
+    const groups = await readBatch(client, unresolved, reading).catch((error: unknown) => {
+      // If the deadline has passed after the first round, only the unresolved keys fail.
+      if (round === 0 || !(error instanceof UpstreamError)) throw error;
+      return [];
+    });
+    for (const group of groups) {
       for (const [at, replies] of repliesByKey(group)) {
         const record = reading.pick(group.configuration, replies);
         if (record !== null) found.set(at, record);
@@ -113,14 +121,13 @@ async function readBatch(
   client: RingClient,
   places: readonly KeyLocation[],
   { bytesMax, withAllValues }: Reading,
-  staleEpochs: ReadonlyMap<number, number>,
 ): Promise<Iterable<Group>> {
   const groups = new Map<number, Group>();
   for (const at of places) {
     const existingGroup = groups.get(at.partition);
     if (existingGroup !== undefined) existingGroup.places.push(at);
     else {
-      const configuration = await fetchConfiguration(client, at, staleEpochs.get(at.partition));
+      const configuration = await fetchConfiguration(client, at.partition);
       const isLeaderless = client.map.isDoubtful(configuration.leader);
       const group = { configuration, places: [at], isLeaderless, replies: new Map() };
       groups.set(at.partition, group);
@@ -155,21 +162,11 @@ async function readBatch(
  * Fetches a partition's configuration. Retries for as long as a single read does, because the ring may still be under
  * construction.
  */
-async function fetchConfiguration(
-  client: RingClient,
-  { partition }: KeyLocation,
-  staleEpoch = 0,
-): Promise<Configuration> {
-  const { reply } = await attemptWrite("redis", client.attempts, async () => {
-    // If the newer epoch is not published, only this partition's keys may fail, so fall back to the cached one.
-    const configuration = await client.map
-      .configurationOf(partition, staleEpoch)
-      .catch((error: unknown) => {
-        if (staleEpoch === 0 || !(error instanceof UpstreamError)) throw error;
-        return client.map.configurationOf(partition, 0);
-      });
-    return { kind: "known" as const, configuration };
-  });
+async function fetchConfiguration(client: RingClient, partition: number): Promise<Configuration> {
+  const { reply } = await attemptWrite("redis", client.attempts, async () => ({
+    kind: "known" as const,
+    configuration: await client.map.configurationOf(partition, 0),
+  }));
   return reply.configuration;
 }
 
