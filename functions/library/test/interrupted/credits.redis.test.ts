@@ -25,7 +25,7 @@ const RECOVERY = { timeout: 90_000, interval: 200 };
 
 type Payment = { id: string; customerId: string; credits: number };
 /** What the model reports as the cost so far, chunk by chunk. */
-type Script = readonly (number | "fails")[];
+type Script = readonly (number | "fails" | "unknown")[];
 
 const sum = (numbers: readonly number[]) => numbers.reduce((total, each) => total + each, 0);
 const promptFor = (script: Script) => JSON.stringify({ id: crypto.randomUUID(), script });
@@ -230,17 +230,39 @@ it("settles or returns a hold, and warns once, after a crash at each step", asyn
 it("charges what an answer has used, but never more than its hold", async () => {
   const app = await start();
   await pay(app, { id: "pay-1", credits: 1_000 });
-  const charges = [];
-  for (const script of [[10, 30.2], [20, "fails"], ["fails"], [500], [-5]] as const) {
+  const cases: readonly [Script, number, "complete" | "broken"][] = [
+    [[40, 30.2], 31, "complete"],
+    [[500], HOLD, "complete"],
+    [[20, "fails"], 20, "broken"],
+    [["fails"], 0, "broken"],
+    [[10, -5], 10, "broken"],
+    [[10, "unknown"], 10, "broken"],
+  ];
+  for (const [script, ...expected] of cases) {
     const before = await audit(app);
-    await ask(app, script);
-    charges.push(before.balance - (await audit(app)).balance);
+    const answer = await ask(app, script).catch(() => null);
+    const charge = before.balance - (await audit(app)).balance;
+    expect.soft([charge, answer?.status === 200 ? "complete" : "broken"]).toEqual(expected);
   }
-  expect(charges).toEqual([31, 20, 0, HOLD, 0]);
 
   const endless = Array.from({ length: 10_000 }, () => 7);
   await disconnect(await app.open("POST", "/answers", { body: promptFor(endless) }));
-  await expect.poll(() => audit(app)).toEqual({ balance: 842, held: 0, spent: 158 });
+  await expect.poll(() => audit(app)).toEqual({ balance: 822, held: 0, spent: 178 });
+});
+
+it("settles a hold at once if the customer leaves while it is being placed", async () => {
+  const app = await start();
+  await pay(app, { id: "pay-1", credits: 1_000 });
+  const isHeld = new Promise<void>((resolve) =>
+    app.pauseAfter("store.batch", () => {
+      resolve();
+      return hasLeft;
+    }),
+  );
+  app.onWait = () => isHeld;
+  const hasLeft = app.call("POST", "/answers?leaves", { body: promptFor([]) });
+  await hasLeft;
+  await expect.poll(() => audit(app)).toEqual({ balance: 1_000, held: 0, spent: 0 });
 });
 
 it("limits streams and spending, and warns once for each top-up", async () => {

@@ -87,6 +87,18 @@ export const AbortSignal = {
 /** Its waits end when the test says so. */
 export const scheduler = { wait: (ms: number) => callTest("STEPS", `http://test/wait?ms=${ms}`) };
 
+/** Cancels a request when the test ends the wait. A closed socket does not, until the response is written to it. */
+export async function callAndLeave(request: Request, worker: Fetcher): Promise<Response> {
+  const leaving = new AbortController();
+  const { method, headers } = request;
+  const init = { method, headers, body: await request.text(), signal: leaving.signal };
+  const response = worker.fetch(request.url.replace("?leaves", ""), init);
+  await scheduler.wait(0);
+  leaving.abort();
+  await Promise.allSettled([response]);
+  return new Response();
+}
+
 /** A response with the header `Hangs` stands for a request that runs into its timeout. */
 export async function fetch(url: string, init: RequestInit) {
   const response = await step("fetch", callTest("OUTSIDE", url, init));

@@ -32,10 +32,11 @@ export function useQueueRecipe(page: string, names: Names, edit = (code: string)
       import { lineStreams as topics } from "../../../line-streams/index.ts";
       import { AbortSignal, RecipeDate as Date, fetch, scheduler, setClock } from "./queue-host.ts";
       import { authenticate, emailTicket, runExport, sendDigest, sendReminder } from "./queue-host.ts";
-      import { askModel, emailLowBalance, verifyPayment } from "./queue-host.ts";
+      import { askModel, callAndLeave, emailLowBalance, verifyPayment } from "./queue-host.ts";
       export default withTooling({
         async fetch(request, env, ctx) {
           setClock(request);
+          if (request.url.endsWith("?leaves")) return callAndLeave(request, ctx.exports.default);
           if (!request.url.endsWith("/cron")) return recipe.fetch(request, env, ctx);
           await recipe.scheduled?.({}, env);
           return new Response();
