@@ -105,10 +105,13 @@ export function settleLevel(
 /** Reads the level under its name and its aliases, like `find_level`. */
 function findLevel(context: StepContext, rules: LevelRules, ends: number): CurrentLevel | null {
   const usageOf = (state: CurrentLevel) => state.level + heldUnits(state) * state.unit;
-  let found = readLevel(context, rules, ends);
+  const [first = rules.level, ...aliases] = [rules.level, ...rules.aliases].filter(
+    (level) => !isOfNamesake(context, rules, level),
+  );
+  let found = readLevel(context, { ...rules, level: first }, ends);
   if (found === null) return null;
   let total = usageOf(found);
-  for (const level of rules.aliases) {
+  for (const level of aliases) {
     const state = readLevel(context, { ...rules, level }, ends);
     if (state === null) return null;
     total += usageOf(state);
@@ -116,6 +119,16 @@ function findLevel(context: StepContext, rules: LevelRules, ends: number): Curre
   }
   const elsewhere = total - usageOf(found);
   return { ...found, level: found.level + elsewhere, elsewhere };
+}
+
+/** Like `is_of_namesake`. */
+function isOfNamesake({ rows }: StepContext, rules: LevelRules, level: string): boolean {
+  const stored = rules.aliases.length > 0 && rows.ofKey(rules.key).get<StoredLevel>(level);
+  if (!stored) return false;
+  const { revision, limit, windowMs } = rules.rate;
+  const hasOtherWindow = stored.rate.windowMs !== windowMs;
+  if (rules.periods) return hasOtherWindow;
+  return level !== rules.level && revision > 0 && (hasOtherWindow || stored.rate.limit !== limit);
 }
 
 /** Returns null if the call's periods do not include the current one. */
@@ -127,10 +140,8 @@ function readLevel(
   const { revision, since = 0, limit, windowMs, burst } = rules.rate;
   const stored = rows.ofKey(rules.key).get<StoredLevel>(rules.level);
   const isInline = rules.aliases.length > 0;
-  const belongsToPolicy = ({ rate }: StoredLevel) =>
-    rate.revision >= since && !(isInline && rules.periods && rate.windowMs !== windowMs);
   const acceptsNewer = !isInline || revision === 0;
-  const previous = stored && belongsToPolicy(stored) ? stored : undefined;
+  const previous = stored && stored.rate.revision >= since ? stored : undefined;
   const advanced = rules.periods
     ? advanceQuotaLevel(previous, rules.periods, nowMs)
     : advanceGcraLevel(previous, rules, nowMs);

@@ -41,6 +41,7 @@ import {
   recordCharges,
   toRequestCheck,
 } from "./http/request-charges.ts";
+import { withOwnLevels } from "./inline/counter-names.ts";
 import { type InlinePolicies, inlinePolicies, parsePolicies } from "./inline/inline-policies.ts";
 import { getLimiter } from "./limiter.ts";
 import type { Policy } from "./policy.ts";
@@ -143,6 +144,7 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  * - Responses carry `RateLimit-Policy` and `RateLimit`. A limiter inside another one adds its policies to these lists.
  * - Put it after `cors()`, which handles browser preflight requests, and after authentication. Put it before anything
  *   that reads the body or is slow.
+ * - Create it once, outside your handlers. Otherwise a `gcra` in its list starts from zero when its numbers change.
  * - It runs in Node, too. There the caller controls `CF-Connecting-IP`, so set `address`.
  *
  * During a flood, an isolate rejects an exhausted key from memory for up to a second, and then sends only as many checks
@@ -194,7 +196,7 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     const key = clientKey(caller);
     const given = await getPolicies(c);
     const policies = logOnly
-      ? given.map((policy): Policy => ({ ...policy, onError: "open" }))
+      ? given.map((policy) => withOwnLevels({ ...policy, onError: "open" }))
       : given;
     const units = parseUnits("cost", await cost(c));
     const constant = constantDecision(policies);
@@ -210,11 +212,13 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     const decision = constant ?? (await decide(c, prepare, logOnly));
     const isCharged = decision?.kind === "judged" && decision.allowed;
     const results = isCharged ? decision.results : [];
-    const charged = checks.slice(0, results.length).map((check, i) => {
+    const byPolicy = checks.slice(0, results.length).map((check, i) => {
       const resetAtMs = sentAtMs + (results[i]?.verdict.resetMs ?? 0);
-      return [check.id, addCharge(check, resetAtMs)] as const;
+      return addCharge(check, resetAtMs);
     });
-    const byPolicy = charged.map(([, charge]) => charge);
+    const charged = byPolicy.flatMap(
+      (charge, i) => checks[i]?.ids.map((id) => [id, charge] as const) ?? [],
+    );
     if (isCharged) charges.set(c, { byPolicy, key, access: () => inlineContext(c, tenant) });
     const isAllowed = isCharged || decision?.kind === "let_pass";
     const forgetCounters = recordCharges(c, charged);

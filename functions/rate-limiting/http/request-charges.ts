@@ -7,6 +7,7 @@ import type { Context } from "hono";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import type { Check } from "../check.ts";
 import type { LimiterContext } from "../context.ts";
+import { isGcra } from "../policy.ts";
 import type { PolicyCharge } from "../policy-charge.ts";
 
 /** By everything that selects a counter, including the caller. The SDK of Upstash has no charge that could be shared. */
@@ -38,8 +39,8 @@ export function recordCharges(
 }
 
 export interface RequestCheck extends Check {
-  /** Everything that selects the counter. */
-  readonly id: string;
+  /** Everything that selects the counter. Checks that have an ID in common share it. */
+  readonly ids: readonly string[];
   /** What a limiter in front of this one has charged to that counter. */
   readonly outer: PolicyCharge | undefined;
 }
@@ -51,9 +52,12 @@ export function toRequestCheck(
   { policy, key, cost }: Check,
 ): RequestCheck {
   const location = [store.dependency, databaseUrl, space.instance, space.tenant];
-  const id = JSON.stringify([location, policy.counter, key]);
-  const outer = requestCharges(c).get(id);
-  return { id, outer, policy, key, cost: Math.max(0, cost - (outer?.units ?? 0)) };
+  // Two `gcra` policies share a level only if they start it under one name, or drain it at one rate.
+  const { counter, levelNames, limit, windowMs } = policy;
+  const variants = isGcra(policy) ? [levelNames?.[0], [limit, windowMs]] : [null];
+  const ids = variants.map((variant) => JSON.stringify([location, counter, variant, key]));
+  const outer = ids.map((id) => requestCharges(c).get(id)).find((charge) => charge !== undefined);
+  return { ids, outer, policy, key, cost: Math.max(0, cost - (outer?.units ?? 0)) };
 }
 
 /** Returns the request's charge after an allowed check. Limiters with one counter share it, so either can settle it. */

@@ -5,6 +5,9 @@
  * Up to 0.16.0, these stored a `gcra`'s or a quota's level under different names, and quotas outlive a release. A check
  * therefore reads all of those names, in one command, and continues the level where it finds it. Nothing is moved, and a
  * new level gets the name that 0.16.0 would look for, so a gradual deploy or a rollback refills nothing either.
+ *
+ * A `gcra` continues a level under one of its other names only if that level drains at the same rate. So a generous list
+ * or function cannot empty the level of a strict list with its name.
  */
 
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
@@ -21,6 +24,13 @@ export function withCounter(policy: Policy): Policy {
   const counter = `${name} ${algorithm}/${isGcra(policy) ? "" : windowMs}`;
   const levelNames = hasLevels(policy) ? [counter, name, nameWithLimits(policy)] : undefined;
   return { ...policy, revision: 1, counter, levelNames };
+}
+
+/** Makes a `gcra` start new levels under a name that no policy with other numbers reads. */
+export function withOwnLevels(policy: Policy): Policy {
+  if (!isGcra(policy)) return policy;
+  const levelNames = new Set([nameWithLimits(policy), ...(policy.levelNames ?? [])]);
+  return { ...policy, levelNames: [...levelNames] };
 }
 
 /** The policies of the lists that were created at startup, and that count in the Worker's own store. */
@@ -52,10 +62,23 @@ export function declareInList(policy: Policy, hasOwnStore: boolean): Policy {
   if (!isGlobalScope()) {
     const zones = timeZone === "UTC" ? [] : ZONE_ABBREVIATIONS.split(" ");
     const abbreviated = zones.map((zone) => nameWithLimits({ ...policy, timeZone: zone }));
-    return { ...policy, levelNames: levelNames && [...levelNames, ...abbreviated] };
+    // Another list may contradict this one in a request that this isolate never sees.
+    return withOwnLevels({ ...policy, levelNames: levelNames && [...levelNames, ...abbreviated] });
   }
   if (!hasOwnStore && declared.size < DECLARED_MAX) declared.set(counter, policy);
+  if (!isFirstOfItsName(policy)) return withOwnLevels(policy);
   return { ...policy, levelNames: levelNames && [...new Set([name, ...levelNames])] };
+}
+
+const firstLimits = /* @__PURE__ */ isolateWide("first-limits@1", () => new Map<string, string>());
+
+/** Outside Cloudflare, a list that is created for each request looks like one that is created at startup. */
+function isFirstOfItsName(policy: Policy): boolean {
+  if (!isGcra(policy)) return true;
+  const limits = nameWithLimits(policy);
+  if (!firstLimits.has(policy.name) && firstLimits.size < DECLARED_MAX)
+    firstLimits.set(policy.name, limits);
+  return firstLimits.get(policy.name) === limits;
 }
 
 /** The lists that the running code has just created. It is emptied afterwards, because a dev server reloads edited modules. */

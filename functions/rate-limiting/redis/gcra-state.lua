@@ -45,10 +45,18 @@ local function decode_level(text)
   }
 end
 
--- A level may belong to a deleted policy of the same name, or to an inline quota with another period.
-local function is_of_other_policy(stored, policy)
-  return stored.revision < policy.since
-    or (policy.alias_count > 0 and policy.periods and stored.window_ms ~= policy.window_ms)
+-- Whether a level is that of another inline policy with this name, and so must be neither counted nor written: a quota
+-- with another period, or an alias that drains at another rate. A generous policy would otherwise empty a strict one.
+local function is_of_namesake(text, policy, is_alias)
+  if not text or policy.alias_count == 0 then
+    return false
+  end
+  local limit, window_ms = string.match(text, '%d+ %d+ %d+ (%d+) (%d+)')
+  local has_other_window = tonumber(window_ms) ~= policy.window_ms
+  if policy.periods then
+    return window_ms and has_other_window
+  end
+  return is_alias and policy.revision > 0 and (has_other_window or tonumber(limit) ~= policy.limit)
 end
 
 local function add_active_holds(state, holds, ending_hold_id)
@@ -119,10 +127,10 @@ end
 -- Returns the usage at `now`, without the hold `ending_hold_id`. A caller must change nothing if the state has a
 -- newer_policy, or if it has no level because the policy's periods do not include the current one.
 local function read_level(text, now, policy, ending_hold_id)
-  -- 1. Start from the stored level, unless it belongs to another policy.
+  -- 1. Start from the stored level, unless it belongs to a deleted policy of the same name.
   local state = unused_state(policy, now)
   local stored = decode_level(text or '')
-  if stored and is_of_other_policy(stored, policy) then
+  if stored and stored.revision < policy.since then
     stored = nil
   end
 
@@ -155,7 +163,7 @@ local function find_level(keys, texts, first, now, policy, ending_hold_id)
   local found
   local total = 0
   for i = first, first + policy.alias_count do
-    if i == first or texts[i] then
+    if (texts[i] or not found) and not is_of_namesake(texts[i], policy, i > first) then
       local state = read_level(texts[i], now, policy, ending_hold_id)
       if not state.level then
         return state

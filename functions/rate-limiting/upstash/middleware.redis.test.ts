@@ -59,12 +59,22 @@ describe("upstashRateLimit", () => {
         limit({ prefix: newPrefix() }),
         limit({ limiter: Ratelimit.fixedWindow(3, "100 d") }),
       )
-      .get("/same", limit(), limit())
+      .get("/same", limit(), limit({ limiter: Ratelimit.fixedWindow(3, "36500 d") }))
       .get("*", (c) => c.text("served"));
     expect((await app.request("/apart", {}, env)).status).toBe(200);
     expect(logged).toEqual([]);
     expect((await app.request("/same", {}, env)).status).toBe(200);
     expect(logged).toEqual([[expect.stringContaining(`request against "${prefix}"`)]]);
+  });
+
+  it("charges a request once behind two routers with one limiter", async ({ expect }) => {
+    const [logged, prefix] = [warnings(), newPrefix()];
+    const env = { UPSTASH_REDIS_REST_URL: database.url, UPSTASH_REDIS_REST_TOKEN: database.token };
+    const limit = () => upstashRateLimit({ limiter, prefix, user: () => "ann", timeout: 0 });
+    const app = new Hono().get("/", limit(), limit(), (c) => c.text("served"));
+    const send = async () => (await app.request("/", {}, env)).status;
+    expect([await send(), await send(), await send(), await send()]).toEqual([200, 200, 200, 429]);
+    expect(logged).toEqual([]);
   });
 
   it("continues a count that the plain SDK began, with the headers and the 429 of rateLimit", async ({

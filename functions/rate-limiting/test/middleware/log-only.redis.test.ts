@@ -80,9 +80,7 @@ describe("a limiter with logOnly", () => {
   it("leaves an enforced limit behind it in force", async ({ expect }) => {
     for (const enforced of [policy(2, "enforced"), policy(2)]) {
       const results = await send(3, [{ logOnly: true }, { policies: () => [enforced] }]);
-      expect(results.map((text) => text.slice(0, 3))).toEqual(
-        enforced.name === name ? ["200", "429", "429"] : ["200", "200", "429"],
-      );
+      expect(results.map((text) => text.slice(0, 3))).toEqual(["200", "200", "429"]);
     }
   });
 

@@ -4,7 +4,7 @@
  * isolate does.
  */
 import { type Env, Hono, type MiddlewareHandler } from "hono";
-import { beforeEach, describe, it, type Mock } from "vitest";
+import { beforeEach, describe, it, type Mock, vi } from "vitest";
 import { resetIsolate } from "../../../../local/testing/reset-isolate.ts";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
@@ -70,6 +70,46 @@ describe("two lists with one name", () => {
       [200, 2],
     ]);
   });
+});
+
+describe("a generous limit with the name of a strict one", () => {
+  const strict = { name: "api", algorithm: "gcra", ...SIGN_IN } as const;
+  const generous = { ...strict, limit: 1_000_000, windowMs: 1 };
+  const list = (policy: InlinePolicy) => ({ policies: [policy] });
+  const chosen = (policy: InlinePolicy) => ({ policies: () => [policy] });
+  const cases = {
+    "lists that are created for each request": [list(strict), list(generous), "late"],
+    "such lists in Node": [list(strict), list(generous)],
+    "a function beside a list": [list(strict), chosen(generous)],
+    "a list beside a function": [chosen(strict), list(generous)],
+    "a function that only logs": [chosen(strict), { ...chosen(generous), logOnly: true }],
+  } as const;
+
+  for (const [title, [first, second, late]] of Object.entries(cases))
+    itOnBothStores(`does not weaken it: ${title}`, async ({ expect }) => {
+      resetIsolate();
+      const { rateLimit } = await import("../../middleware.ts");
+      const isolate = fixture.newIsolate();
+      const create = (options: RateLimitOptions<Env>) => {
+        // On Cloudflare, a running clock means that a request has begun.
+        if (late) vi.stubGlobal("WebSocketPair", {});
+        const limiter = rateLimit({
+          access: () => isolate.request(),
+          user: () => "ann",
+          ...options,
+        });
+        vi.unstubAllGlobals();
+        return limiter;
+      };
+      const signIn = create(first);
+      await Promise.resolve();
+      const app = new Hono().use(create(second)).use("/sign-in", signIn);
+      app.get("*", (c) => c.text("served"));
+      const statuses = [];
+      for (const path of ["/sign-in", "/", "/sign-in", "/", "/sign-in", "/"])
+        statuses.push((await app.request(path)).status);
+      expect(statuses).toEqual([200, 200, 200, 200, 429, 200]);
+    });
 });
 
 describe("two limiters in front of one route", () => {

@@ -113,6 +113,16 @@ describe.for(["redis", "durable-objects"])("the counts of 0.16.0 in %s", (store)
     ]);
   });
 
+  it("are not overwritten by a list with another period", async ({ expect }) => {
+    const { open } = await upgraded(store);
+    const monthly = open("list", { ...QUOTA, name: "list" });
+    await Promise.resolve();
+    const daily = open("list", { ...QUOTA, name: "list", period: "day", limit: 1 });
+    const results = [await daily("bob"), await monthly("bob")];
+    results.push(await daily("bob"), await monthly("bob"));
+    expect(results).toEqual([true, true, false, false]);
+  });
+
   it("stay where 0.16.0 looks for them after a rollback, and so do new ones", async ({
     expect,
   }) => {
