@@ -7,6 +7,7 @@ import { assert } from "../../shared/kernel/assert.ts";
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import {
+  decodeGroup,
   encodeGroup,
   GROUPS_MAX,
   type GroupDefinition,
@@ -139,7 +140,7 @@ export async function readGroup(
   context: StreamsContext,
   topic: string,
   name: string,
-): Promise<(StoredGroup & { readonly isOverridden?: true }) | null> {
+): Promise<(StoredGroup & { readonly declared?: GroupDefinition }) | null> {
   const cached = groupConfig(context, topic, name);
   return await attemptRead(context.attempts, (timeoutMs) =>
     decodedRead(async () => {
@@ -151,7 +152,7 @@ export async function readGroup(
       return (
         group && {
           ...storedGroup(group, integer(storedRevision ?? 0)),
-          ...(declared ? { isOverridden: true as const } : {}),
+          ...(declared ? { declared: decodeGroup(text(declared)) } : {}),
         }
       );
     }),

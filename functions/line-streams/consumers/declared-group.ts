@@ -19,7 +19,7 @@ import { hasLimits } from "../../../shared/protocols/line-streams/topic-config.t
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { StreamsContext } from "../context.ts";
 import { putGroup, readGroup } from "../groups.ts";
-import { ensureTopic, putTopic, readTopic, readTopicWithGroups } from "../topics.ts";
+import { ensureTopic, putTopic, readTopic, readTopicWithGroups, releaseLimits } from "../topics.ts";
 import { type ConsumerDefinition, getTopicOptions } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 
@@ -35,6 +35,8 @@ export const DEFINITION_STORAGE_KEY = "defined";
 
 export interface DefinitionHost {
   readonly storage: SyncKvStorage;
+  /** Whether any handler or webhook of the topic declares its limits. */
+  readonly hasDeclaredLimits: boolean;
   /** Creates a context with a fresh deadline. */
   createContext(): StreamsContext;
   /** Returns those of the topic's groups whose handler or webhook the code no longer has. */
@@ -113,6 +115,7 @@ export class DeclaredGroup {
     const { revision } = this.#declared;
     const options = getTopicOptions(this.#declared);
     if (options && !(await defineTopic(this.#host.createContext(), topic, options))) return null;
+    if (!this.#host.hasDeclaredLimits) await releaseLimits(this.#host.createContext(), topic);
     const predecessor = await this.#findPredecessor();
     const putResult = await putGroup(
       this.#host.createContext(),

@@ -47,19 +47,26 @@ export function encodeGroup(definition: GroupDefinition): string {
   return [from, visibilityMs, maxDeliveries, ordered ? 1 : 0].join(" ");
 }
 
-/** @throws MalformedReply if the text is not a stored group configuration */
-export function parseGroup(text: string): Group {
-  const [format, revision, createdAt, partitions, from, visibilityMs, maxDeliveries, ordered] =
-    text.split(" ");
-  if (format !== FORMAT_VERSION || !revision || !from) throw new MalformedReply();
+export function decodeGroup(text: string): GroupDefinition {
+  const [from, visibilityMs, maxDeliveries, ordered] = text.split(" ");
+  if (!from) throw new MalformedReply();
   return {
-    revision,
-    createdAtMs: integer(createdAt),
-    partitions: integer(partitions),
     from,
     visibilityMs: integer(visibilityMs),
     maxDeliveries: integer(maxDeliveries),
     ordered: integer(ordered) === 1,
+  };
+}
+
+/** @throws MalformedReply if the text is not a stored group configuration */
+export function parseGroup(text: string): Group {
+  const [format, revision, createdAt, partitions, ...definition] = text.split(" ");
+  if (format !== FORMAT_VERSION || !revision) throw new MalformedReply();
+  return {
+    revision,
+    createdAtMs: integer(createdAt),
+    partitions: integer(partitions),
+    ...decodeGroup(definition.join(" ")),
     text,
   };
 }

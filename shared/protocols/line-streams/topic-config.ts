@@ -64,16 +64,23 @@ export function encodeLimits({ maxLength, retentionMs }: TopicLimits): string {
   return `${maxLength ?? NO_LIMIT} ${retentionMs ?? NO_LIMIT}`;
 }
 
+export function decodeLimits(text: string): TopicLimits {
+  const [maxLength, retentionMs] = text.split(" ");
+  return {
+    maxLength: maxLength === NO_LIMIT ? null : integer(maxLength),
+    retentionMs: retentionMs === NO_LIMIT ? null : integer(retentionMs),
+  };
+}
+
 /** @throws MalformedReply if the text is not a stored topic configuration */
 export function parseTopic(text: string): Topic {
-  const [format, revision, createdAt, partitions, maxLength, retentionMs] = text.split(" ");
+  const [format, revision, createdAt, partitions, ...limits] = text.split(" ");
   if (format !== FORMAT_VERSION || !revision) throw new MalformedReply();
   return {
     revision,
     createdAtMs: integer(createdAt),
     partitions: integer(partitions),
-    maxLength: maxLength === NO_LIMIT ? null : integer(maxLength),
-    retentionMs: retentionMs === NO_LIMIT ? null : integer(retentionMs),
+    ...decodeLimits(limits.join(" ")),
     text,
   };
 }

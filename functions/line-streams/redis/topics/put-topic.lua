@@ -6,8 +6,8 @@
 -- KEYS[3]     names (sorted set, no TTL): the same names, for list-topics.lua
 -- KEYS[4..5]  delayed, messages; see ../delayed/append-due.lua. A deleted topic may have left them behind
 -- KEYS[6]     topic (hash, no TTL): `config`, and `g <group>` for each group
--- KEYS[7..]   marks (hashes, no TTL), one per partition: a copy of `config` for producers. The first also has `defined`
---             and `declared`
+-- KEYS[7..]   marks (hashes, no TTL), one per partition: a copy of `config` for producers. The first also has `defined`,
+--             `declared` and `owned`
 -- ARGV[1]     topic name
 -- ARGV[2]     revision, chosen by the caller
 -- ARGV[3]     number of partitions
@@ -16,7 +16,7 @@
 -- ARGV[6]     result_until_ms: when the stored result expires
 -- ARGV[7]     topics_max
 -- ARGV[8]     'keep' to leave an existing topic unchanged; 'limits' to accept a different partition count, provided
---             that the limits are unchanged
+--             that the limits are unchanged; 'release' to replace only limits that a push consumer owns
 -- ARGV[9]     revision of the definition, or 0 to neither compare nor change the stored one
 -- ARGV[10]    '1' for a push consumer, whose limits and revision always replace the stored ones
 --
@@ -55,10 +55,14 @@ if now > expires_at_ms then
 end
 
 local config = redis.call('HGET', topic_key, 'config')
-local defined = config and redis.call('HMGET', first_mark_key, 'defined', 'declared') or {}
+local defined = config and redis.call('HMGET', first_mark_key, 'defined', 'declared', 'owned') or {}
 local defined_revision = defined[1] or '0'
 local declared = defined[2] or ''
-local is_newer = is_own or requested_revision > tonumber(defined_revision)
+local was_owned = defined[3]
+if mode == 'release' and not was_owned then
+  mode = 'keep'
+end
+local is_newer = is_own or mode == 'release' or requested_revision > tonumber(defined_revision)
 local result = 'unchanged'
 if config then
   local head, old_partitions, old_limits = string.match(config, '^(1 %S+ %S+) (%S+) (.*)$')
@@ -96,6 +100,12 @@ end
 if is_newer and result ~= 'differs' then
   redis.call('HSET', first_mark_key, 'defined', requested_text, 'declared', '')
   defined_revision = requested_text
+end
+-- A caller that stores the same limits also relies on them, so they are no longer the push consumer's to remove.
+if is_own and result ~= 'differs' then
+  redis.call('HSET', first_mark_key, 'owned', 1)
+elseif was_owned and mode ~= 'keep' and (result == 'changed' or result == 'unchanged') then
+  redis.call('HDEL', first_mark_key, 'owned')
 end
 redis.pcall('SET', operation_key, result .. ' ' .. defined_revision .. ' ' .. config, 'PXAT', result_until_ms)
 return { result, defined_revision, config }

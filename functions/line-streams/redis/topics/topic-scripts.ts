@@ -20,8 +20,11 @@ export type PutTopicResult =
     }
   | { readonly kind: "too_many_topics" };
 
-/** `keep` leaves an existing topic unchanged. `limits` means that the caller did not specify a number of partitions. */
-export type PutMode = "change" | "limits" | "keep";
+/**
+ * `keep` leaves an existing topic unchanged, and so does `release` unless a push consumer owns its limits. `limits` means
+ * that the caller did not specify a number of partitions.
+ */
+export type PutMode = "change" | "limits" | "keep" | "release";
 
 /** Creates a topic, or changes its limits. */
 export const runPutTopic = defineScript<

@@ -32,6 +32,16 @@ async function dueTimes({ groupKeys }: ReturnType<typeof createBatchedTopic>): P
 }
 
 describe("a call of handleAll", () => {
+  it("has failed if it returns a failed response", async ({ expect }) => {
+    const statuses = [503, 200];
+    const { topic, sizes, drained } = createBatchedTopic({
+      handleAll: () => new Response(null, { status: statuses.shift() ?? 200 }),
+    });
+    await topic.send(1);
+    await drained();
+    expect(sizes()).toEqual([1, 1]);
+  });
+
   it("gets what is there, up to batchSize, and nothing while its group is paused", async ({
     expect,
   }) => {

@@ -184,6 +184,48 @@ describe("a new group", () => {
   });
 });
 
+describe("a limit that is removed from the code", () => {
+  const DAY_MS = 24 * HOUR_MS;
+
+  /** Deploys the limits, sends a message, and returns the stored topic. */
+  async function storedWith(consumed: Consumed, limits: { retentionMs?: number }) {
+    await deploy(consumed, { ...limits, g() {} });
+    await consumed.topicIn(inOtherIsolate(env)).send(1);
+    return (await call("GET", consumed.name)).body;
+  }
+
+  it("gives way to the default, and to a sender's definition", async ({ expect }) => {
+    const consumed = createConsumedTopic();
+    expect((await storedWith(consumed, { retentionMs: HOUR_MS })).retentionMs).toBe(HOUR_MS);
+    expect((await storedWith(consumed, {})).isRetentionDefault).toBe(true);
+    await kv.topic(consumed.name, { maxLength: 5 }).send(1);
+    expect((await call("GET", consumed.name)).body.maxLength).toBe(5);
+  });
+
+  it("stays if a sender defines it too", async ({ expect }) => {
+    const consumed = createConsumedTopic();
+    const limits = { retentionMs: 30 * DAY_MS };
+    await storedWith(consumed, limits);
+    await patterns(inOtherIsolate(env), { tenant: "test" }).topic(consumed.name, limits).send(1);
+    expect(await storedWith(consumed, {})).toMatchObject(limits);
+  });
+
+  it("leaves a topic from before format 22 without one, unless it was a day", async ({
+    expect,
+  }) => {
+    const consumed = createConsumedTopic();
+    const keys = topicKeys({ instance: env.INSTANCE, tenant: "test" }, consumed.name);
+    for (const key of [keys.topic, keys.mark(0)])
+      await redis("HSET", key, "config", "1 c3RvcmVkLWJ5LTAuMTYuMA 1767225600000 1 - -");
+    const retentions: unknown[] = [];
+    for (const retentionMs of [HOUR_MS, DAY_MS]) {
+      await storedWith(consumed, { retentionMs });
+      retentions.push((await storedWith(consumed, {})).retentionMs);
+    }
+    expect(retentions).toEqual([null, DAY_MS]);
+  });
+});
+
 it("a removed group does not fail sends, and is not woken by them", async ({ expect }) => {
   const old = await withDelayedMessage();
   await deploy(old);

@@ -6,11 +6,14 @@
  *     {"topic":"orders","partitions":4,"retentionMs":604800000,"definitionRevision":1}
  *     {"topic":"orders","group":"mails","from":"earliest","visibilityMs":60000,"maxDeliveries":5}
  *
+ * A topic with neither a limit nor `isRetentionDefault` retains all messages, as those from before format 22 do.
+ * `declared` has the settings of `definitionRevision`, if an operator has changed them.
  * A group from `latest` also has its `createdAt`, because it must receive every message published since then.
  */
 
 import * as z from "zod";
 import type { Operations } from "../../../../shared/client/index.ts";
+import { LENGTH_MAX } from "../../../../shared/protocols/line-streams/limits.ts";
 import {
   type AdapterOptions,
   describeConflict,
@@ -39,12 +42,21 @@ const lineSchema = z.looseObject(
     topic: name("topic"),
     group: name("group").optional(),
     definitionRevision,
+    declared: z.looseObject({}).optional(),
+    isRetentionDefault: z.boolean().optional(),
     createdAt: timestamp("createdAt"),
   },
   "the line must be a JSON object",
 );
 
 type DefinitionLine = z.infer<typeof lineSchema>;
+
+/** Removes the fields that are not part of a request's body. */
+function settingsOf(line: DefinitionLine): object {
+  const { topic, group, definitionRevision, declared, isRetentionDefault, createdAt, ...rest } =
+    line;
+  return rest;
+}
 
 export const createTopicsAdapter = (
   client: TargetClient,
@@ -68,7 +80,8 @@ export const createTopicsAdapter = (
     serializeSettings(line),
   ],
   async check(line) {
-    const { topic, group, definitionRevision: _, createdAt, ...rest } = line.entry;
+    const { group, createdAt } = line.entry;
+    const rest = settingsOf(line.entry);
     const body = group === undefined ? { ...rest, createdAt } : rest;
     const operation = group === undefined ? "line-streams.put-topic" : "line-streams.put-group";
     await validate(client, line, { operation, body });
@@ -102,35 +115,38 @@ async function exportTopic(
   if (getRejection(stored.error ?? stats.error) !== null) return [];
   const backlog = stats.data && describeBacklog(stats.data);
   if (backlog) log?.(`The messages of the topic ${topic} are not exported: ${backlog}.`);
-  const { partitions, maxLength, isRetentionDefault } = stored.data ?? {};
-  const retentionMs = isRetentionDefault ? null : stored.data?.retentionMs;
-  const limits = { maxLength: maxLength ?? undefined, retentionMs: retentionMs ?? undefined };
-  const lines = [
-    JSON.stringify({ topic, partitions, ...limits, definitionRevision: revisionOf(stored.data) }),
-  ];
+  if (stored.data === undefined) return [];
+  const { partitions, isRetentionDefault, definitionRevision, declared } = stored.data;
+  const limits = isRetentionDefault ? { isRetentionDefault } : toLimits(stored.data);
+  const line = { topic, partitions, ...limits, definitionRevision };
+  const lines = [JSON.stringify({ ...line, declared: declared && toLimits(declared) })];
   for (const { group } of stats.data?.groups ?? []) {
     const route = "GET /line-streams/topics/{topic}/groups/{group}";
     const { data, error } = await client.request(route, { path: { topic, group } });
     if (getRejection(error) !== null || data === undefined) continue;
     const createdAt = data.from === "latest" ? data.createdAt : undefined;
-    lines.push(
-      JSON.stringify({
-        ...data,
-        createdAt,
-        definitionRevision: revisionOf(data),
-        isOverridden: undefined,
-      }),
-    );
+    lines.push(JSON.stringify({ ...data, createdAt }));
   }
   return lines;
 }
 
-/** An operator's change is exported without a revision, or the app's own definition would conflict with it once restored. */
-function revisionOf(stored?: {
-  readonly definitionRevision?: number;
-  readonly isOverridden?: boolean;
-}) {
-  return stored?.isOverridden ? undefined : stored?.definitionRevision;
+const toLimits = (stored: { maxLength: number | null; retentionMs: number | null }) => ({
+  maxLength: stored.maxLength ?? undefined,
+  retentionMs: stored.retentionMs ?? undefined,
+});
+
+/** Repeats an operator's change as one, so that the app's own definition neither conflicts with it nor undoes it. */
+async function putOverridden(
+  { definitionRevision: revision, declared }: DefinitionLine,
+  stored: { readonly definitionRevision?: number } | null,
+  settings: object,
+  put: (settings: object) => Parameters<typeof putDefinition>[1],
+): Promise<string | null> {
+  if (declared === undefined) return await putDefinition(revision, put(settings));
+  // The declared limits could delete messages, so they are only stored where the revision is missing.
+  const lacksRevision = (stored?.definitionRevision ?? 0) < (revision ?? 0);
+  const rejection = lacksRevision ? await putDefinition(revision, put(declared)) : null;
+  return rejection ?? (await putDefinition(undefined, put(settings)));
 }
 
 /** Summarizes the backlog, such as `2 waiting, 1 delayed`. Empty if the groups have processed all messages. */
@@ -155,9 +171,9 @@ async function putTopic(
   adapterOptions: AdapterOptions,
 ) {
   const { isBackup, log } = adapterOptions;
-  const { topic, definitionRevision, ...settings } = line;
+  const { topic } = line;
   const path = { topic };
-  const wanted = settings as TopicBody;
+  const wanted = settingsOf(line) as TopicBody;
   const stored = getStored(
     await client.request("GET /line-streams/topics/{topic}", { path }),
     adapterOptions,
@@ -173,10 +189,19 @@ async function putTopic(
       `The topic ${topic} exists with ${stored.partitions} partitions instead of ${wanted.partitions}, and keeps them.`,
     );
   }
-  const body = { ...wanted, ...(stored && { partitions: stored.partitions }) };
-  return await putDefinition(definitionRevision, (query) =>
-    client.request("PUT /line-streams/topics/{topic}", { path, body, query }),
-  );
+  const partitions = stored?.partitions ?? wanted.partitions;
+  const put = (limits: object) => (query: { readonly revision?: number }) =>
+    client.request("PUT /line-streams/topics/{topic}", {
+      path,
+      body: { ...limits, partitions },
+      query,
+    });
+  const retainsAll = (limits: TopicBody | typeof stored) =>
+    limits !== null && !limits.maxLength && !limits.retentionMs;
+  if (line.isRetentionDefault || !retainsAll(wanted) || retainsAll(stored))
+    return await putOverridden(line, stored, wanted, put);
+  // Only a `maxLength` turns off the default retention of a new topic.
+  return await putOverridden({ declared: {}, ...line }, stored, { maxLength: LENGTH_MAX }, put);
 }
 
 const loadGroup = async (
@@ -211,27 +236,27 @@ async function putGroup(
       `The group ${line.topic}/${line.group} has a higher revision than in the backup, and keeps its settings.`,
     );
   }
-  const {
-    topic,
-    group = "",
-    definitionRevision,
-    createdAt: _,
-    isOverridden: __,
-    ...settings
-  } = (isNewer && stored) || line;
-  const body = { ...settings, ...(stored && { from: stored.from }) } as unknown as GroupBody;
+  const wanted = (isNewer && stored) || line;
+  const { topic, group = "" } = wanted;
+  const toBody = (settings: object) =>
+    ({ ...settings, ...(stored && { from: stored.from }) }) as GroupBody;
+  const body = toBody(settingsOf(wanted));
   // A line lacks `createdAt` if its backup does not record that, or if the exported group did not start from `latest`.
   // Unless the stored group may be the one that was exported, the group is then rewound to receive all of the topic's
   // messages.
   const mayBeExportedGroup = stored !== null && conflict === null;
   const createdAt =
     body.from === "latest" ? (line.createdAt ?? (mayBeExportedGroup ? null : 1)) : null;
-  const rejection = await putDefinition(definitionRevision, (query) =>
-    client.request("PUT /line-streams/topics/{topic}/groups/{group}", {
-      path: { topic, group },
-      body,
-      query: { ...query, ...(createdAt !== null && { createdAt }) },
-    }),
+  const rejection = await putOverridden(
+    wanted,
+    stored,
+    body,
+    (settings) => (query) =>
+      client.request("PUT /line-streams/topics/{topic}/groups/{group}", {
+        path: { topic, group },
+        body: toBody(settings),
+        query: { ...query, ...(createdAt !== null && { createdAt }) },
+      }),
   );
   if (stored !== null && createdAt !== null && stored.createdAt > createdAt) {
     log?.(

@@ -59,6 +59,20 @@ describe("`consume`", () => {
     expect(told).toMatchObject(Array(3).fill({ name: "Refused" }));
   });
 
+  it("does not acknowledge a message whose callback returns a failed response", async ({
+    expect,
+  }) => {
+    const { service, asked } = groupWith(1);
+    const stop = new AbortController();
+    const consumed = consume(service, { ...GROUP, signal: stop.signal, onError() {} }, async () => {
+      stop.abort();
+      return new Response(null, { status: 503 });
+    });
+    await vi.runAllTimersAsync();
+    await consumed;
+    expect(asked.filter((verb) => verb.endsWith("ack"))).toEqual(["nack"]);
+  });
+
   it("logs a warning for a failure that is retried, and otherwise an error", async ({ expect }) => {
     const logs = (["warn", "error"] as const).map((level) => spyOnLog(level));
     const errors = [new Error("later"), new PermanentError("never")];
