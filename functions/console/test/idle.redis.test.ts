@@ -98,7 +98,6 @@ describe("an open page of a deployment's console", { tags: "browser" }, () => {
         await page.clock.fastForward(STEP_MS).then(settle);
       for (let hours = 0; hours < 2; hours += 1) await passAnHour(page);
     });
-    (await import("node:fs")).appendFileSync("/tmp/state-cost", `${id} ${requests} ${commands}\n`);
     const polls = POLLS[id] ?? { requests: 0, commands: 0 };
     expect.soft(requests, "requests").toBeLessThanOrEqual(STATUS_BAR.requests + polls.requests);
     expect.soft(commands, "commands").toBeLessThanOrEqual(STATUS_BAR.commands + polls.commands);
