@@ -30,3 +30,14 @@ export function filterOperations(tags: Collection<Tag>, phrase: string): Collect
     )
     .filter((tag) => tag.get("operations").size > 0);
 }
+
+interface SwaggerSystem {
+  readonly React: { createElement(type: unknown, props: object, child?: unknown): unknown };
+}
+
+/** Wraps the filter's field, because Swagger UI has no option for its placeholder. */
+export function relabelFilter(Field: unknown, { React }: SwaggerSystem) {
+  const ref = (element: Element | null) =>
+    element?.querySelector("input")?.setAttribute("placeholder", "Filter by tag, path or summary");
+  return (props: object) => React.createElement("div", { ref }, React.createElement(Field, props));
+}

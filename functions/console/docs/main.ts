@@ -5,7 +5,7 @@
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { key } from "../app/api-key.ts";
 import { withCompactResponses } from "./compact-responses.ts";
-import { filterOperations } from "./filter-operations.ts";
+import { filterOperations, relabelFilter } from "./filter-operations.ts";
 import { createResponseHistory } from "./response-placeholders.ts";
 
 const STREAM_PREVIEW_MS = 3_000;
@@ -75,7 +75,12 @@ const resolveSubtree = async (document: unknown, path: readonly string[]) => ({
 const page = SwaggerUIBundle({
   dom_id: "#reference",
   spec,
-  plugins: [() => ({ fn: { resolveSubtree, opsFilter: filterOperations } })],
+  plugins: [
+    () => ({
+      fn: { resolveSubtree, opsFilter: filterOperations },
+      wrapComponents: { FilterContainer: relabelFilter },
+    }),
+  ],
   validatorUrl: null,
   deepLinking: true,
   docExpansion: "none",

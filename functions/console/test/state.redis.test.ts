@@ -123,7 +123,7 @@ describe("the console's state", { tags: "browser" }, () => {
     const tags = page.locator(".opblock-tag");
     await tags.first().waitFor();
     expect(await width()).toBe(340);
-    await page.getByRole("textbox", { name: /^Filter/ }).fill("Submit");
+    await page.getByRole("textbox", { name: "Filter by tag, path or summary" }).fill("Submit");
     await expect.poll(() => tags.count(), { timeout: WAIT_MS }).toBe(1);
     await page.locator("[data-tag=leaderboard]").click();
     await page.locator(".opblock-summary-control").first().click();
