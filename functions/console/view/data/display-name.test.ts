@@ -29,3 +29,11 @@ it.for(["a", "é", "注", "🎮", "\ud800"])(
 it("shows a name that no method wrote as it is stored", () => {
   expect(displayName("a=41")).toBe("a=41");
 });
+
+it.for(["a=41", "YWI=", "a=3D"])("finds %s as it is shown, and as it is stored", async (name) => {
+  const stored = await storedName(name);
+  for (const text of [name, stored]) {
+    const { match, prefix } = await searchEscapedNames(text);
+    expect([match(stored), stored.startsWith(prefix), match("a")]).toEqual(["yes", true, "no"]);
+  }
+});

@@ -45,15 +45,18 @@ export function searchPlainNames(text: string): NameSearch {
   };
 }
 
-/** As on the command line, a valid stored name stands for itself. */
+/** As on the command line, a valid stored name stands for itself. It also finds the names that are shown that way. */
 export async function searchEscapedNames(text: string): Promise<NameSearch> {
   const isStored = NAME.test(text);
-  const escaped = isStored ? text : storedPrefix(text);
+  const escaped = storedPrefix(text);
   const exactName = isStored ? text : await storedName(text);
-  const prefix = escaped.slice(0, STORED_PREFIX_LENGTH_MAX).replace(/=.?$/, "");
+  const start = escaped.slice(0, STORED_PREFIX_LENGTH_MAX).replace(/=.?$/, "");
+  // The two readings of a text agree up to its first `=`.
+  const prefix = isStored ? start.replace(/=.*/, "") : start;
   const match = (name: string) => {
-    if (name === exactName || name.startsWith(escaped)) return "yes";
-    return name.startsWith(prefix) && SHORTENED.test(name) ? "unknown" : "no";
+    if (name.startsWith(escaped) || (isStored ? name.startsWith(text) : name === exactName))
+      return "yes";
+    return name.startsWith(start) && SHORTENED.test(name) ? "unknown" : "no";
   };
   return { text, exactName, prefix, match };
 }
