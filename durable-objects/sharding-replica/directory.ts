@@ -80,6 +80,7 @@ export type RollbackReply =
   | { readonly kind: "too_late" | "unknown" };
 
 export interface MigrationState {
+  readonly id: string;
   readonly phase: MigrationPhase;
   readonly movedSlots: number;
   readonly totalSlots: number;
@@ -188,7 +189,7 @@ export class Directory {
     const isRunning = rows.runningMigration()?.id === migration.id;
     const stalled = isRunning ? [...this.#stallReasons.values()].slice(0, 1) : [];
     const trouble = [...rows.notices(migration.id), ...stalled].join(" ") || null;
-    return { phase, movedSlots, totalSlots, copiedKeys, longestPauseMs, trouble };
+    return { id: migration.id, phase, movedSlots, totalSlots, copiedKeys, longestPauseMs, trouble };
   }
 
   rollBack(id: string): RollbackReply {

@@ -16,6 +16,7 @@ import { render } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { PATTERNS } from "../../shared/patterns.ts";
 import { key, signOut } from "./app/api-key.ts";
+import { CommandNotice } from "./app/command-notice.tsx";
 import { currentRoute, linkTo, requestedTenant } from "./app/hash-route.ts";
 import { Home } from "./app/home.tsx";
 import { watchActivity } from "./app/idle.ts";
@@ -75,6 +76,7 @@ function Frame({ apiKey }: { readonly apiKey: string }) {
         ) : (
           <Home kv={kv} apiKey={apiKey} />
         )}
+        <CommandNotice />
       </Main>
       <PauseNotice />
     </>

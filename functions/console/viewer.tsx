@@ -12,6 +12,7 @@ import {
   type ConsoleTarget,
 } from "../../shared/tooling.ts";
 import { key } from "./app/api-key.ts";
+import { CommandNotice } from "./app/command-notice.tsx";
 import { createExactClient } from "./app/exact-client.ts";
 import { FiringAlerts } from "./app/firing-alerts.tsx";
 import { currentRoute, linkTo, requestedTenant } from "./app/hash-route.ts";
@@ -55,6 +56,7 @@ function Viewer({ token }: { readonly token: string }) {
         >
           {(target) => <RequestedTenant token={token} target={target} />}
         </Loaded>
+        <CommandNotice />
       </main>
       <PauseNotice />
     </div>

@@ -11,6 +11,7 @@ import { PHONE } from "./long-data.ts";
 const BOARD = "/leaderboard/boards/{board}";
 const GROUP = "/line-streams/topics/{topic}/groups/{group}";
 const POLICY = "/rate-limiting/policies/{policy}";
+const MIGRATION = "/sharding-replica/migrations/{migration}";
 const CONFLICT = "Someone else has changed or deleted";
 
 function createGate() {
@@ -104,6 +105,14 @@ describe("a command in the console", { tags: "browser" }, () => {
       await redrive.nth(4).waitFor({ state: "detached" });
     });
 
+    it("keeps the error of a lost response when its row disappears", async () => {
+      const { page, redrive } = await showDeadLetters("lost");
+      await page.route("**/redrive", (route) => route.fetch().then(() => route.abort()));
+      await redrive.first().press("Enter");
+      await redrive.nth(4).waitFor({ state: "detached" });
+      expect(await page.locator(".notice").textContent()).toContain("may have been applied");
+    });
+
     it("says that it was already gone, or that its group is paused", async () => {
       const { kv, path, page, redrive } = await showDeadLetters("stale");
       expect(await page.getByText("Mailbox is full").first().innerText()).toContain("full\n  at");
@@ -160,6 +169,17 @@ describe("a command in the console", { tags: "browser" }, () => {
         expect(await page.getByLabel("Value").inputValue()).toBe("7");
       },
     );
+
+    it("reports its failure on a page without data", async () => {
+      const page = await showKeys("away");
+      const { release } = await hold(page, "DELETE");
+      await command(page, "Delete");
+      await page.evaluate('location.hash = "#/session-store"');
+      await page.locator(".scene").waitFor();
+      await client().store("away").set("k0", 9);
+      release();
+      await notice(page, `“Delete” failed. ${CONFLICT}`);
+    });
 
     it("keeps the rows that were loaded", async () => {
       const page = await showKeys("many", 45);
@@ -302,6 +322,31 @@ describe("a command in the console", { tags: "browser" }, () => {
       expect(await violations(page)).toEqual([]);
     });
 
+    it("undoes the migration that was shown, and not a later one", async () => {
+      const [kv, path] = [client(), { migration: "latest" }];
+      const start = () =>
+        unwrap(kv.request("POST /sharding-replica/shards", { body: { id: "shard-4" } }));
+      const readPhase = async () => (await unwrap(kv.request(`GET ${MIGRATION}`, { path }))).phase;
+      const undo = async () => {
+        await unwrap(kv.request(`POST ${MIGRATION}/rollback`, { path }));
+        await expect.poll(readPhase, { timeout: WAIT_MS }).toBe("rolled_back");
+      };
+      const page = await show("sharding-replica/data");
+      // The page sees the first migration once. Its later polls get no response.
+      await page.route("**/migrations/latest", () => {});
+      await page.route("**/migrations/latest", (route) => start().then(() => route.continue()), {
+        times: 1,
+      });
+      await page.locator("summary", { hasText: /^Shards$/ }).press("Enter");
+      await button(page, "Undo the migration").waitFor();
+      await undo();
+      await start();
+      await command(page, "Undo the migration");
+      await page.locator(".notice:not(:empty), dialog .problem").waitFor();
+      expect(await readPhase()).not.toMatch(/^roll/);
+      await undo();
+    });
+
     it("fails over with a loss only after the service has rejected that, and names the dead shard", async () => {
       const kv = client();
       const { shard: id } = await unwrap(
@@ -334,6 +379,9 @@ describe("a command in the console", { tags: "browser" }, () => {
       await dismissErrorDialog(page, "Nothing was promoted. Fix the primary, or accept the loss");
       await page.getByRole("alert").getByText(`The primary of ${id} is down.`).waitFor();
 
+      const bystander = await show("sharding-replica/data");
+      await bystander.getByRole("alert").getByText(`The primary of ${id} is down.`).waitFor();
+
       await command(page, accept);
       await page
         .locator(".notice")
@@ -341,6 +389,8 @@ describe("a command in the console", { tags: "browser" }, () => {
         .waitFor();
       await button(page, accept).waitFor({ state: "detached" });
       await page.getByRole("alert").waitFor({ state: "detached" });
+      await bystander.getByRole("link", { name: "cart" }).waitFor();
+      expect(await bystander.getByRole("alert").count()).toBe(0);
       expect(consents).toEqual([false, true]);
     });
   });

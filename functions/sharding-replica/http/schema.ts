@@ -63,6 +63,7 @@ export const MigrationParams = z.strictObject({
 export const StartedReply = z.object({ migration: z.string() });
 
 export const MigrationReply = z.object({
+  id: z.string(),
   phase: z
     .enum([
       "dual",

@@ -31,7 +31,7 @@ curl -s -X POST "$URL/sharding-replica/shards" -H "Authorization: Bearer $KEY" -
 # prints: {"migration":"…"}
 
 curl -s "$URL/sharding-replica/migrations/latest" -H "Authorization: Bearer $KEY"
-# prints: {"phase":"…","movedSlots":…,"totalSlots":256,"copiedKeys":…,"longestPauseMs":…,"trouble":null}
+# prints: {"id":"…","phase":"…","movedSlots":…,"totalSlots":256,"copiedKeys":…,"longestPauseMs":…,"trouble":null}
 
 curl -s -X POST "$URL/sharding-replica/migrations/latest/rollback" -H "Authorization: Bearer $KEY"
 # prints: {"migration":"…"}

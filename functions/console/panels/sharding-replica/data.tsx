@@ -202,11 +202,10 @@ function FailOver({ kv, id, primary }: KvProps & Pick<Shard, "id" | "primary">) 
 }
 
 function MigrationStatus({ kv }: KvProps) {
-  const path = { migration: "latest" };
   const load = async () => {
     const { data = null, error } = await kv.request(
       "GET /sharding-replica/migrations/{migration}",
-      { path },
+      { path: { migration: "latest" } },
     );
     // An API key that may not read migrations can still see the shards.
     return !error || /^(no_such_migration|missing_scope)$/.test(error.code) ? { data } : { error };
@@ -221,6 +220,7 @@ function MigrationStatus({ kv }: KvProps) {
       {(migration) => {
         if (migration === null) return null;
         const { phase, movedSlots, totalSlots, copiedKeys, longestPauseMs, trouble } = migration;
+        const path = { migration: migration.id };
         return (
           <>
             <p>

@@ -7,7 +7,7 @@ import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useContext, useEffect, useRef } from "preact/hooks";
 import { currentRoute, linkTo } from "../../app/hash-route.ts";
-import { Notice, RouteContext } from "./command-button.tsx";
+import { RouteContext } from "./command-button.tsx";
 import { type LoadResult, Paged, type Pages, refresh } from "./data-loader.tsx";
 import {
   displayName,
@@ -206,7 +206,6 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
           </RouteContext.Provider>
         </section>
       )}
-      {parentRoute === null && <Notice />}
     </div>
   );
 }

@@ -3,9 +3,10 @@
  * A button that changes data. It opens a dialog first if it needs input or cannot be undone. It acts once, on what the
  * user saw, and then says what happened.
  */
-import { signal, useSignal } from "@preact/signals";
+import { useSignal } from "@preact/signals";
 import { createContext } from "preact";
-import { useContext, useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import { useContext, useLayoutEffect, useRef } from "preact/hooks";
+import { notice } from "../../app/command-notice.tsx";
 import { currentRoute, linkTo } from "../../app/hash-route.ts";
 import { CommandForm, describeProblem, type FormContent } from "./command-form.tsx";
 import { type LoadResult, refresh, ShownRefresh } from "./data-loader.tsx";
@@ -30,28 +31,6 @@ export interface CommandProps<Name extends string, Data> extends FormContent<Nam
 /** The page stays as it is for this long after a click, so that a second click hits the same, busy button. */
 const DOUBLE_CLICK_MS = 600;
 
-const notice = signal("");
-
-/** Shows the last command's result, until the user clicks another button or link. */
-export function Notice() {
-  useEffect(() => {
-    const clearNotice = ({ target, detail }: MouseEvent) => {
-      if (detail <= 1 && target instanceof Element && target.closest("a, button"))
-        notice.value = "";
-    };
-    addEventListener("click", clearNotice, { capture: true });
-    return () => {
-      removeEventListener("click", clearNotice, { capture: true });
-      notice.value = "";
-    };
-  }, []);
-  return (
-    <p class="notice" role="status">
-      {notice.value}
-    </p>
-  );
-}
-
 export function Command<Name extends string, Data>(props: CommandProps<Name, Data>) {
   const enclosingRoute = useContext(RouteContext) ?? [];
   const isAllowed = useScope(props.scope ?? "write");
@@ -65,10 +44,16 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
   const clickedAtMs = useRef(-DOUBLE_CLICK_MS);
   const [button, dialog] = [useRef<HTMLButtonElement>(null), useRef<HTMLDialogElement>(null)];
   useLayoutEffect(() => dialog.current?.showModal(), [pending.value]);
-  // If the button disappears with its row, move the focus to the enclosing section.
+  const lastRun = useRef({ label: "", route: "" });
+  const announceFailure = () => {
+    notice.value = `“${lastRun.current.label}” failed. ${failure.value}`;
+  };
+  // If the button disappears with its row, keep its error in view, and move the focus to the enclosing section.
   useLayoutEffect(() => {
     const element = button.current;
     return () => {
+      if (failure.value !== null && currentRoute.value.join() === lastRun.current.route)
+        announceFailure();
       if (document.activeElement === element)
         element?.closest<HTMLElement>("[tabindex='-1']")?.focus();
     };
@@ -79,7 +64,7 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
     const { label, run, done, closes, opens } = confirmed;
     const [texts, route] = [new FormData(form), currentRoute.value.join()];
     const text = (name: Name) => String(texts.get(name));
-    [isRunning.value, failure.value] = [true, null];
+    [isRunning.value, failure.value, lastRun.current] = [true, null, { label, route }];
     try {
       const { data, error } = await run(text);
       if (error !== undefined) throw new Error(describeProblem(error, confirmed));
@@ -96,7 +81,7 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
       if (form === undefined) awaitedRefresh.value = started;
     } catch (error) {
       failure.value = error instanceof Error ? error.message : String(error);
-      if (button.current === null) notice.value = `“${label}” failed. ${failure.value}`;
+      if (button.current === null) announceFailure();
     }
     isRunning.value = false;
   };

@@ -21,6 +21,8 @@ const NOT_FOUND_STATUSES: ReadonlySet<number> = new Set([404, 422]);
 const refreshCount = signal(0);
 const followUpCount = signal(0);
 
+/** A failed load is retried, so that its error does not outlast the outage. */
+const RETRY_DELAY_MS = 5_000;
 const FOLLOW_UP_DELAYS_MS = [1_000, 4_000];
 let followUpTimers: readonly ReturnType<typeof setTimeout>[] = [];
 
@@ -58,7 +60,7 @@ export interface LoadedProps<Data> {
   readonly reloadsOn?: unknown;
   /** Shows nothing until the data arrives. For data that is usually empty. */
   readonly isQuiet?: boolean;
-  /** Exempts an expensive load from `scheduleFollowUps`. */
+  /** Exempts an expensive load from `scheduleFollowUps`, and from retries. */
   readonly skipsFollowUps?: boolean | undefined;
   readonly children: (data: Data) => ComponentChildren;
 }
@@ -84,7 +86,8 @@ export function Loaded<Data>({
       const { data } = result.error?.retryable ? lastResult.value : result;
       lastResult.value = { data, error: result.error };
       shownRefresh.value = startedRefresh;
-      const pauseMs = data === undefined ? undefined : pollDelayMs?.(data);
+      const retryMs = result.error?.retryable && !skipsFollowUps ? RETRY_DELAY_MS : undefined;
+      const pauseMs = (data === undefined ? undefined : pollDelayMs?.(data)) ?? retryMs;
       if (pauseMs !== undefined) timer = setTimeout(poll, pauseMs);
     };
     const poll = async () => {
