@@ -16,7 +16,8 @@ export interface Cursor extends MessagePosition {
 /** The group whose messages are listed. A topic or a search can take its place. */
 export type CursorOwner = Pick<Group, "revision">;
 
-const CURSOR = /^(\d{1,2})\.(\d{1,15}-\d{1,15})\.([A-Za-z0-9_-]{8})$/;
+/** A topic's revision may begin with a dot (`DEFAULT_RETENTION_MARK`). */
+const CURSOR = /^(\d{1,2})\.(\d{1,15}-\d{1,15})\.([A-Za-z0-9_.-]{8})$/;
 
 export function encodeCursor({ partition, streamId }: MessagePosition, group: CursorOwner): string {
   return `${partition}.${streamId}.${revisionPrefix(group)}`;
