@@ -57,7 +57,7 @@ const ZONE_ABBREVIATIONS =
  */
 export function declareInList(policy: Policy, hasOwnStore: boolean): Policy {
   if (policy.limit === 0) return policy;
-  rejectContradiction(policy);
+  if (!isGcra(policy)) rejectContradiction(policy);
   const { name, counter = name, levelNames, timeZone = "UTC" } = policy;
   if (!isGlobalScope()) {
     const zones = timeZone === "UTC" ? [] : ZONE_ABBREVIATIONS.split(" ");
@@ -65,14 +65,14 @@ export function declareInList(policy: Policy, hasOwnStore: boolean): Policy {
     // Another list may contradict this one in a request that this isolate never sees.
     return withOwnLevels({ ...policy, levelNames: levelNames && [...levelNames, ...abbreviated] });
   }
-  if (!hasOwnStore && declared.size < DECLARED_MAX) declared.set(counter, policy);
   if (!isFirstOfItsName(policy)) return withOwnLevels(policy);
+  if (!hasOwnStore && declared.size < DECLARED_MAX) declared.set(counter, policy);
   return { ...policy, levelNames: levelNames && [...new Set([name, ...levelNames])] };
 }
 
 const firstLimits = /* @__PURE__ */ isolateWide("first-limits@1", () => new Map<string, string>());
 
-/** Outside Cloudflare, a list that is created for each request looks like one that is created at startup. */
+/** A further `gcra` with other numbers is a limit of its own, as are copies of one example on several routes. */
 function isFirstOfItsName(policy: Policy): boolean {
   if (!isGcra(policy)) return true;
   const limits = nameWithLimits(policy);

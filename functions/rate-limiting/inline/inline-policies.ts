@@ -60,8 +60,8 @@ export interface InlineQuota
 interface CommonSettings {
   /**
    * Appears in the headers. 1 to 128 characters of `A-Z a-z 0-9 . _ ~ : @ -`. Policies with the same name share one count,
-   * in a list, in a function and in `kv.limiter`. Two lists that give one name different numbers throw at startup.
-   * A `gcra` in a list shares its count only with those that have its `limit` and `windowMs`.
+   * in a list, in a function and in `kv.limiter`. A `gcra` in a list shares it only with those that have its `limit` and
+   * `windowMs`. With another algorithm, two lists that give one name different numbers throw at startup.
    */
   readonly name: string;
   /** Whether requests fail (`closed`) or are allowed (`open`) while the store is unavailable. Default: `closed`. */

@@ -46,7 +46,7 @@ async function deployed(...limiters: readonly Numbers[]) {
 }
 
 describe("two lists with one name", () => {
-  it.for(["gcra", "fixed-window", "token-bucket"] as const)(
+  it.for(["fixed-window", "token-bucket"] as const)(
     "throw if the numbers of a %s differ",
     async (algorithm, { expect }) => {
       const day = { algorithm, windowMs: 24 * HOUR_MS };
@@ -56,10 +56,25 @@ describe("two lists with one name", () => {
     },
   );
 
+  itOnBothStores("count separately if the numbers of a gcra differ", async ({ expect }) => {
+    const call = await deployed({ limit: 3, windowMs: HOUR_MS }, { limit: 1, windowMs: HOUR_MS });
+    const replies = [];
+    for (const route of [1, 1, 0, 0, 1]) replies.push(await call(route));
+    expect(replies).toEqual([
+      [200, 0],
+      [429, 0],
+      [200, 2],
+      [200, 1],
+      [429, 0],
+    ]);
+  });
+
   it("may follow each other, as when a dev server reloads a module", async ({ expect }) => {
-    await deployed(API);
+    await deployed({ algorithm: "token-bucket", limit: 3, windowMs: HOUR_MS });
     const { rateLimit } = await import("../../middleware.ts");
-    const policies = [{ name: "api", algorithm: "gcra", ...SIGN_IN } as const];
+    const policies = [
+      { name: "api", algorithm: "token-bucket", limit: 2, windowMs: HOUR_MS } as const,
+    ];
     expect(() => rateLimit({ policies })).not.toThrow();
   });
 
