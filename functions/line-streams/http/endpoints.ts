@@ -24,6 +24,7 @@ import {
   NackBody,
   PollBody,
   PollResponse,
+  PutTopicQuery,
   SettleResponse,
   StoredTopicResponse,
   SubscribeQuery,
@@ -44,7 +45,7 @@ export const PUT_TOPIC = {
   scope: "write",
   mutates: true,
   params: TopicParams,
-  query: revisionQuery(),
+  query: PutTopicQuery,
   body: TopicBody,
   example: { partitions: 4, retentionMs: 604_800_000 },
   replies: {

@@ -7,7 +7,7 @@
  * The first number is the version of this format. A script gets the text that the Worker has cached and compares it
  * with the stored one, so a Worker never acts on an outdated configuration.
  *
- * A revision begins with `DEFAULT_RETENTION_MARK`, unless its topic was created before format 22.
+ * A revision begins with `DEFAULT_RETENTION_MARK`, unless its topic was created before format 22, or restores such a one.
  */
 import { hash32 } from "../../kernel/encoding/hash32.ts";
 import { integer, MalformedReply } from "../../redis/reply.ts";

@@ -190,17 +190,18 @@ async function putTopic(
     );
   }
   const partitions = stored?.partitions ?? wanted.partitions;
+  const hasLimits = (limits: TopicBody | NonNullable<typeof stored>) =>
+    Boolean(limits.maxLength || limits.retentionMs);
+  const retainsAll = !line.isRetentionDefault && !hasLimits(wanted);
   const put = (limits: object) => (query: { readonly revision?: number }) =>
     client.request("PUT /line-streams/topics/{topic}", {
       path,
       body: { ...limits, partitions },
-      query,
+      query: { ...query, ...(retainsAll && { retainAll: "true" }) },
     });
-  const retainsAll = (limits: TopicBody | typeof stored) =>
-    limits !== null && !limits.maxLength && !limits.retentionMs;
-  if (line.isRetentionDefault || !retainsAll(wanted) || retainsAll(stored))
+  if (!retainsAll || stored === null || !hasLimits(stored))
     return await putOverridden(line, stored, wanted, put);
-  // Only a `maxLength` turns off the default retention of a new topic.
+  // Once a send has recreated the topic, only a `maxLength` turns off its default retention.
   return await putOverridden({ declared: {}, ...line }, stored, { maxLength: LENGTH_MAX }, put);
 }
 
