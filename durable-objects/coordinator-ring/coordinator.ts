@@ -46,11 +46,10 @@ import {
 } from "./membership-changes.ts";
 import { nextWakeupMs } from "./next-wakeup.ts";
 import { isReturning, recordAddresses, reinstateNodes } from "./node-addresses.ts";
-import { buildRingState, type RingState } from "./ring-state.ts";
 import { NodeHealthMonitor } from "./node-health.ts";
 import { type RecoveryResult, recover, type UnresponsiveNodes } from "./recovery.ts";
 import { createLedger } from "./ring-rows.ts";
-import { syncedNodes } from "./ring-state.ts";
+import { buildRingState, type RingState, syncedNodes } from "./ring-state.ts";
 import { fenceAfterRollback } from "./rollback.ts";
 import type { PartitionRow, RoundDeps, Sweep } from "./round-context.ts";
 import { withMissedWrite } from "./sync-partitions.ts";

@@ -8,7 +8,8 @@
  *
  * A code that several patterns define has one comment, which must hold for all of them.
  */
-import type { ClientCode, UndeclaredCode } from "../../shared/client/problem.ts";
+import type { CommonCode, Operations } from "../../shared/client/api.ts";
+import type { ClientCode, ErrorCode } from "../../shared/client/problem.ts";
 import { PATTERNS } from "../../shared/patterns.ts";
 import { findExplanations } from "./explanations.ts";
 import { type ApiDocument, problemsByStatus } from "./generate-client-types.ts";
@@ -20,6 +21,11 @@ const CLIENT_CODES: Readonly<Record<ClientCode, Row>> = {
   no_answer: ["0", "client"],
   not_the_service: ["any status", "client"],
 };
+
+type UndeclaredCode = Exclude<
+  ErrorCode,
+  Operations[keyof Operations]["code"] | CommonCode | ClientCode
+>;
 
 const UNDECLARED_CODES: Readonly<Record<UndeclaredCode, Row>> = {
   caller_denied: ["403", "`upstashRateLimit()`"],

@@ -70,19 +70,16 @@ export function isUnavailable({ code, retryable, overQuota = false }: Problem): 
 /** Errors that the client detects itself. */
 export type ClientCode = "bad_path" | "no_answer" | "not_the_service";
 
-/** No endpoint declares these, because they come from the router or a middleware. */
-export type UndeclaredCode =
-  | "caller_denied"
-  | "method_not_allowed"
-  | "no_such_endpoint"
-  | "store_unavailable";
-
 /** Every code in `docs/errors.md`, so that a misspelled one does not compile. */
 export type ErrorCode =
   | Operations[keyof Operations]["code"]
   | CommonCode
   | ClientCode
-  | UndeclaredCode;
+  // No endpoint declares these, because they come from the router or a middleware.
+  | "caller_denied"
+  | "method_not_allowed"
+  | "no_such_endpoint"
+  | "store_unavailable";
 
 /** Thrown by a method when its call is rejected or fails. Branch on `code`; `detail` says what to do. */
 export class KvError extends BrandedError {

@@ -6,8 +6,8 @@
 -- KEYS[3]     names (sorted set, no TTL): the same names, for list-topics.lua
 -- KEYS[4..5]  delayed, messages; see ../delayed/append-due.lua. A deleted topic may have left them behind
 -- KEYS[6]     topic (hash, no TTL): `config`, and `g <group>` for each group
--- KEYS[7..]   marks (hashes, no TTL), one per partition: a copy of `config` for producers. The first also has `defined`,
---             `declared` and `owned`
+-- KEYS[7..]   marks (hashes, no TTL), one per partition: a copy of `config` for producers. The first also has
+--             `defined`, `declared` and `owned`
 -- ARGV[1]     topic name
 -- ARGV[2]     revision, chosen by the caller
 -- ARGV[3]     number of partitions
