@@ -67,7 +67,7 @@ const ROUNDS_PER_RETENTION = 24;
 /** Takes the place of a group's name for a warning about the whole topic. */
 const WHOLE_TOPIC = "";
 
-/** Records that no message expires before `untilMs`, as long as the topic has this configuration. */
+/** Records that no trim is due before `untilMs`, as long as the topic has this configuration. */
 export interface NextExpiry {
   readonly config: string;
   readonly untilMs: number;
@@ -267,6 +267,9 @@ async function trimOldMessages(
     return { nextInMs: Number.POSITIVE_INFINITY, ...holding };
   }
   const nextInMs = Math.max(tooOldInMs ?? 0, roundMs);
+  // Otherwise, a quiet topic would pay for a trim with every message. A group that holds messages back is still watched.
+  if (isDefault && holding.holders.length === 0)
+    return { nextInMs, unexpired: { config, untilMs: nowMs + nextInMs } };
   if (hadOld || tooOldInMs === null) return { nextInMs, ...holding };
   return { nextInMs, unexpired: { config, untilMs: nowMs + tooOldInMs } };
 }

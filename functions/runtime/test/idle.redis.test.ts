@@ -246,8 +246,11 @@ describe("a deployment with data in every pattern", () => {
       rows: aDay(since(rows, first?.rows ?? {})),
       calls: aDay(since(calls, first?.calls ?? {})),
     };
-    // After each poll, the topic's monitor checks once whether its consumer has died.
-    expect(between).toEqual({ hgetall: TURNS });
+    // After each poll, the topic's monitor checks once whether its consumer has died. It trims once an hour.
+    const { xinfo, xlen, xtrim, ...others } = between;
+    expect(others).toEqual({ hgetall: TURNS, evalsha: 4, hget: 4, time: 4, xrange: 16 });
+    // These depend on the partitions that the messages happened to go to.
+    expect(Math.max(xinfo ?? 0, xlen ?? 0, xtrim ?? 0)).toBeLessThanOrEqual(TURNS / 2);
     for (const [name, most] of Object.entries(DAY_MAX)) {
       expect(day[name as keyof typeof day], name).toBeLessThanOrEqual(most);
     }
