@@ -41,6 +41,8 @@ const mixed: Work = (kv, key) =>
 
 /** Like a `patterns(env)` at module level, it serves all requests. */
 let shared: Kv | undefined;
+/** Binds a `StreamMonitor` that the app does not export, so a cold isolate asks it which groups to wake. */
+let senderEnv: object | undefined;
 
 export const app = new Hono<{ Bindings: object }>()
   .post("/sign-in", session({ optional: true }), async (c) => {
@@ -53,6 +55,11 @@ export const app = new Hono<{ Bindings: object }>()
   .post("/submit", once(submit))
   .post("/top", once(top))
   .post("/send", once(send))
+  .post("/send-to-other-worker", async (c) => {
+    senderEnv ??= { ...c.env, STREAM_MONITOR: Reflect.get(c.env, "OTHER_WORKERS_MONITOR") };
+    await send(patterns(senderEnv), "");
+    return c.body(null);
+  })
   .post("/cached-hit", once(hit))
   .post("/cached-miss", once(miss))
   .post("/page", limiter, session(), parallel(2, hit))

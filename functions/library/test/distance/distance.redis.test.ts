@@ -18,6 +18,7 @@ const COSTS: readonly (readonly [operation: string, cold: Cost, warm: Cost])[] =
   ["submit", [1, 1], [1, 1]],
   ["top", [1, 1], [1, 1]],
   ["send", [1, 1], [1, 1]],
+  ["send-to-other-worker", [2, 1], [1, 1]],
   ["cached-hit", [1, 1], [1, 1]],
   ["cached-miss", [2, 2], [2, 2]],
   ["page", [3, 3], [3, 3]],
@@ -43,7 +44,7 @@ const OBJECTS = {
   QUORUM_KEEPER: "QuorumKeeper",
   RING_COORDINATOR: "RingCoordinator",
   SHARD_DIRECTORY: "ShardDirectory",
-  STREAM_MONITOR: "StreamMonitor",
+  OTHER_WORKERS_MONITOR: "StreamMonitor",
 };
 
 async function bundle(options: BuildOptions): Promise<string> {
