@@ -213,16 +213,20 @@ describe("shards over HTTP", () => {
     const { migration } = started.body;
     const busy = await call("DELETE", "/shards/shard-1");
     expect([busy.status, busy.body.code]).toEqual([409, "migration_running"]);
+    // The alarm may already be running by itself, in which case this returns at once.
     await runDurableObjectAlarm(directory);
-    const moved = await call("GET", `/migrations/${migration}`);
-    expect(moved.body).toMatchObject({ phase: "switching", movedSlots: 256, totalSlots: 256 });
+    const state = async () => (await call("GET", `/migrations/${migration}`)).body;
+    await expect
+      .poll(state, { timeout: 60_000 })
+      .toMatchObject({ phase: "switching", movedSlots: 256, totalSlots: 256 });
     expect(await shown()).toEqual(keys);
     const { body } = await call("GET", "/shards");
     expect(body.shards[3]).toMatchObject({ id: "shard-4", state: "joining", slots: 256 });
     expect((await call("POST", `/migrations/${migration}/rollback`)).status).toBe(202);
     await runDurableObjectAlarm(directory);
-    const undone = await call("GET", `/migrations/${migration}`);
-    expect(undone.body).toMatchObject({ phase: "rolled_back", movedSlots: 0 });
+    await expect
+      .poll(state, { timeout: 60_000 })
+      .toMatchObject({ phase: "rolled_back", movedSlots: 0 });
     expect(await shown()).toEqual(keys);
     const late = await call("POST", `/migrations/${migration}/rollback`);
     expect([late.status, late.body.code]).toEqual([409, "too_late"]);
