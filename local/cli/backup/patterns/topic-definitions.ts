@@ -193,14 +193,21 @@ async function putTopic(
   const hasLimits = (limits: TopicBody | NonNullable<typeof stored>) =>
     Boolean(limits.maxLength || limits.retentionMs);
   const retainsAll = !line.isRetentionDefault && !hasLimits(wanted);
-  const put = (limits: object) => (query: { readonly revision?: number }) =>
-    client.request("PUT /line-streams/topics/{topic}", {
+  let isLimited = stored !== null && hasLimits(stored);
+  const put = (limits: object) => async (query: { readonly revision?: number }) => {
+    const result = await client.request("PUT /line-streams/topics/{topic}", {
       path,
       body: { ...limits, partitions },
       query: { ...query, ...(retainsAll && { retainAll: "true" }) },
     });
-  if (!retainsAll || stored === null || !hasLimits(stored))
-    return await putOverridden(line, stored, wanted, put);
+    // A send may have created the topic since it was read.
+    isLimited ||= result.data?.isRetentionDefault === true;
+    return result;
+  };
+  if (!retainsAll || !isLimited) {
+    const rejection = await putOverridden(line, stored, wanted, put);
+    if (rejection !== null || !retainsAll || !isLimited) return rejection;
+  }
   // Once a send has recreated the topic, only a `maxLength` turns off its default retention.
   return await putOverridden({ declared: {}, ...line }, stored, { maxLength: LENGTH_MAX }, put);
 }
