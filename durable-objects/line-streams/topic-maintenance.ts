@@ -18,7 +18,7 @@
  * (`abandoned-groups.ts`). So are delayed messages that nobody polls for, by a round that is scheduled for when they
  * are overdue. None is scheduled just to repeat a warning.
  *
- * A message is deleted up to 1/24 of `retentionMs` late. In a topic without writes, one that is acknowledged even later
+ * A message is deleted up to 1/12 of `retentionMs` late. In a topic without writes, one that is acknowledged even later
  * is deleted once its group's consumers have been inactive for three times `visibilityMs`, and at least 30 s.
  */
 
@@ -268,8 +268,11 @@ async function trimOldMessages(
   }
   const nextInMs = Math.max(tooOldInMs ?? 0, roundMs);
   // Otherwise, a quiet topic would pay for a trim with every message. A group that holds messages back is still watched.
-  if (isDefault && holding.holders.length === 0)
-    return { nextInMs, unexpired: { config, untilMs: nowMs + nextInMs } };
+  if (isDefault && holding.holders.length === 0) {
+    // `tooOldInMs` leaves out the partitions that were just trimmed.
+    const inMs = hadOld ? roundMs : nextInMs;
+    return { nextInMs: inMs, unexpired: { config, untilMs: nowMs + inMs } };
+  }
   if (hadOld || tooOldInMs === null) return { nextInMs, ...holding };
   return { nextInMs, unexpired: { config, untilMs: nowMs + tooOldInMs } };
 }
