@@ -60,8 +60,9 @@ export interface InlineQuota
 interface CommonSettings {
   /**
    * Appears in the headers. 1 to 128 characters of `A-Z a-z 0-9 . _ ~ : @ -`. Policies with the same name share one count,
-   * in a list, in a function and in `kv.limiter`. A `gcra` in a list shares it only with those that have its `limit` and
-   * `windowMs`. With another algorithm, two lists that give one name different numbers throw at startup.
+   * in a list, in a function and in `kv.limiter`. Within one Worker, a `gcra` in a list shares it only with those that
+   * have its `limit` and `windowMs`, although a reset can clear both. With another algorithm, two lists that give one name
+   * different numbers throw at startup.
    */
   readonly name: string;
   /** Whether requests fail (`closed`) or are allowed (`open`) while the store is unavailable. Default: `closed`. */
