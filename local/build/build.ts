@@ -77,6 +77,8 @@ await build({
     chunkFileNames: "chunks/[name].js",
     // Minification would run after the plugin, and remove its annotations.
     minify: false,
+    // Wrangler would copy the docstrings of methods into every Worker. Editors read those in the declaration files.
+    comments: { jsdoc: false },
     codeSplitting: {
       includeDependenciesRecursively: false,
       groups: [{ name: chunkNames(roots, sideEffectModules) }],
