@@ -12,6 +12,8 @@ export interface Sample {
   readonly versions: Readonly<Record<string, string>>;
   readonly fence: number;
   readonly cookie: string;
+  /** A cookie that ends with the browser. Missing before 0.17.0. */
+  readonly browserCookie?: string;
 }
 
 const DAY_MS = 86_400_000;
@@ -20,8 +22,11 @@ export const PROFILE = { name: "Zoë", tags: ["a", 1, null] };
 export const RULE = { algorithm: "gcra", limit: 10, windowMs: DAY_MS } as const;
 /** A value that is cached with these options expires at once, and can be served stale for a day. */
 export const STALE_FOR_A_DAY = { ttlMs: 1, staleWhileRevalidateMs: DAY_MS };
+/** An operator's change to a policy that the code declares as `RULE`. */
+export const RAISED_RULE = { ...RULE, limit: 50, onError: "closed" } as const;
 export const GROUP = { topic: "orders", group: "mails" };
 export const PAUSED_GROUP = { topic: "refunds", group: "payouts" };
+export const REDRIVEN_GROUP = { topic: "exports", group: "uploads" };
 export const OUTBOX = { store: "invoices", topic: "receipts", group: "mails" };
 export const RESOURCE = { space: "billing", resource: "ledger" };
 
@@ -49,6 +54,9 @@ export async function storeSample(stack: StackFile): Promise<Sample> {
 
   await kv.rateLimit("stored", RULE).check("ann", { cost: 3 });
   await kv.limiter({ name: "inline", ...RULE }).check("ann", { cost: 4 });
+  await kv.rateLimit("raised", RULE).check("ann");
+  const raise = { path: { policy: "raised" }, body: RAISED_RULE };
+  dataOf(await kv.request("PUT /rate-limiting/policies/{policy}", raise));
 
   const arena = kv.leaderboard("arena", { mode: "increment", tie: "earliest" });
   for (const [member, score] of Object.entries({ zoe: 20, ann: 20, bob: 5 }))
@@ -56,8 +64,11 @@ export async function storeSample(stack: StackFile): Promise<Sample> {
 
   await storeMessages(kv);
   await storePausedGroup(kv);
+  await storeRedrivenMessage(kv);
   await storeUnsentMessage(kv);
-  return { versions, fence, cookie: await storeSession(stack) };
+  const cookie = await storeSession(stack, { userId: "ann" });
+  const browserCookie = await storeSession(stack, { userId: "zoe", endsWithBrowser: true });
+  return { versions, fence, cookie, browserCookie };
 }
 
 async function storeValues(kv: Client): Promise<Sample["versions"]> {
@@ -121,6 +132,19 @@ async function storePausedGroup(kv: Client): Promise<void> {
   await group.pause();
 }
 
+/** Leaves a message that has been a dead letter, and so also has its first ID. */
+async function storeRedrivenMessage(kv: Client): Promise<void> {
+  const path = REDRIVEN_GROUP;
+  const route = "/line-streams/topics/{topic}/groups/{group}";
+  await kv.topic(path.topic).send("redriven");
+  dataOf(await kv.request(`PUT ${route}`, { path, body: { from: "earliest" } }));
+  const poll = { path, body: { consumer: "old", max: 1, waitMs: 0 } };
+  const { messages } = dataOf(await kv.request(`POST ${route}/poll`, poll));
+  const body = { receipts: messages.map(({ receipt }) => receipt), permanent: true };
+  dataOf(await kv.request(`POST ${route}/nack`, { path, body }));
+  await kv.topic(path.topic).group(path.group).redrive();
+}
+
 /** Leaves a batch's message in its store, because the topic is full. */
 async function storeUnsentMessage(kv: Client): Promise<void> {
   const topic = kv.topic(OUTBOX.topic, { partitions: 1, maxLength: 1 });
@@ -131,7 +155,10 @@ async function storeUnsentMessage(kv: Client): Promise<void> {
 }
 
 /** Signs a user in, fills her cart, and returns her cookie. */
-async function storeSession({ url, key }: StackFile): Promise<string> {
+async function storeSession(
+  { url, key }: StackFile,
+  signIn: { readonly userId: string; readonly endsWithBrowser?: boolean },
+): Promise<string> {
   const post = async (path: string, given: Record<string, string>, body: object) => {
     const headers = { ...given, "Content-Type": "application/json", Origin: url };
     const init = { method: "POST", headers, body: JSON.stringify(body) };
@@ -139,7 +166,7 @@ async function storeSession({ url, key }: StackFile): Promise<string> {
     if (!response.ok) throw new Error(await response.text());
     return response.headers;
   };
-  const session = { userId: "ann", device: "phone", data: PROFILE };
+  const session = { ...signIn, device: "phone", data: PROFILE };
   const created = await post("sessions", { Authorization: `Bearer ${key}` }, session);
   const cookie = created.get("Set-Cookie")?.split(";")[0] ?? "";
   await post("session/cart/pen/add", { Cookie: cookie }, { quantity: 2 });

@@ -13,6 +13,8 @@ import {
   OUTBOX,
   PAUSED_GROUP,
   PROFILE,
+  RAISED_RULE,
+  REDRIVEN_GROUP,
   RESOURCE,
   RULE,
   type Sample,
@@ -139,6 +141,12 @@ describe.for(recordedVersions())("the data of %s", (version) => {
     ]);
   });
 
+  const readSession = async (Cookie: string) => {
+    const Authorization = `Bearer ${running.stack.key}`;
+    const headers = { Authorization, Cookie, "Kv-Deadline-Ms": "10000" };
+    return (await fetch(`${running.stack.url}/session-store/session`, { headers })).json();
+  };
+
   const poll = async (path: typeof GROUP) => {
     const { data } = await kv.request("POST /line-streams/topics/{topic}/groups/{group}/poll", {
       path,
@@ -185,6 +193,26 @@ describe.for(recordedVersions())("the data of %s", (version) => {
     });
   }
 
+  if (version.localeCompare("0.17.0", "en", { numeric: true }) >= 0) {
+    it("rate-limiting keeps an operator's change while the code is unchanged", async ({
+      expect,
+    }) => {
+      const { limit } = RAISED_RULE;
+      expect(await kv.rateLimit("raised", RULE).check("ann")).toMatchObject({ limit });
+    });
+
+    it("line-streams delivers a redriven message", async ({ expect }) => {
+      expect(await poll(REDRIVEN_GROUP)).toMatchObject([{ payload: "redriven", deliveries: 1 }]);
+    });
+
+    it("session-store accepts a cookie that ends with the browser", async ({ expect }) => {
+      expect(sample.browserCookie).toContain("=1b+");
+      await expect
+        .poll(() => readSession(`${sample.browserCookie}`))
+        .toMatchObject({ userId: "zoe" });
+    });
+  }
+
   // The next test shows that the pause has lost nothing.
   it("line-streams pauses and resumes a group that has never been paused", async ({ expect }) => {
     const topic = kv.topic(GROUP.topic);
@@ -219,10 +247,7 @@ describe.for(recordedVersions())("the data of %s", (version) => {
   });
 
   it("session-store accepts the cookie until the user is signed out", async ({ expect }) => {
-    const Authorization = `Bearer ${running.stack.key}`;
-    const headers = { Authorization, Cookie: sample.cookie, "Kv-Deadline-Ms": "10000" };
-    const read = async () =>
-      (await fetch(`${running.stack.url}/session-store/session`, { headers })).json();
+    const read = () => readSession(sample.cookie);
     await expect.poll(read).toMatchObject({ userId: "ann", data: PROFILE, cart: { pen: 2 } });
     expect(await kv.sessions("ann").list()).toMatchObject([{ device: "phone" }]);
     await kv.sessions("ann").endAll();
