@@ -1,14 +1,14 @@
 /**
  * @module
- * Reads the comments from which the manual's tables of errors and alerts are generated. Their links start at the
- * repository's root. They are line comments because the build strips those, whereas doc comments would reach users'
+ * Reads the comments from which the manual's tables of errors, alerts and faults are generated. Their links start at
+ * the repository's root. They are line comments because the build strips those, whereas doc comments would reach users'
  * bundles.
  */
 import { globSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { ROOT } from "../command-support/install-location.ts";
 
-/** Returns the text of the files that may have such comments. */
+/** Returns the text of the files that may explain errors and alerts. */
 export function readSources(): string[] {
   const paths = globSync("{functions,shared}/**/*.ts", { cwd: ROOT, exclude: ["**/*.test.ts"] });
   return paths.map((path) => readFileSync(join(ROOT, path), "utf8"));
@@ -16,7 +16,7 @@ export function readSources(): string[] {
 
 /** Finds each `// @TAG name: text`, whose further lines are indented. */
 export function findExplanations(
-  tag: "error" | "alert",
+  tag: "error" | "alert" | "fault",
   sources: readonly string[],
 ): { name: string; text: string }[] {
   const comment = new RegExp(`// @${tag} ([^:]+): (.+(?:\\n *// {3}.+)*)`, "g");

@@ -7,29 +7,27 @@
  * "Your project has exceeded the compute time quota" for Postgres.
  */
 
-/**
- * - `refuse`: the TCP connection is destroyed before anything is read.
- * - `drop-request`: the connection is destroyed after the request was read, before it is applied.
- * - `drop-response`: the request is applied, then the connection is destroyed without a reply.
- * - `hang`: the request is read, but is never applied and gets no reply. Only its client can end it, even after the
- *   fault is removed.
- * - `delay`: the request is held for `delayMs` before it is applied.
- * - `delay-response`: the request is applied, its reply is held for `delayMs`.
- * - `duplicate`: the request is applied a second time after `delayMs`; the client sees the first reply.
- * - `error`: the request is not applied; the reply is `status` with `message` as the store's error.
- * - `garbage`: the request is applied; the reply is status 200 with a body that is not JSON.
- * - `lag`: the replica's data stays `delayMs` behind its primary (replicas only).
- */
 export const FAULT_KINDS = [
+  // @fault refuse: Resets the connection before reading the request
   "refuse",
+  // @fault drop-request: Reads the request, then resets the connection without applying it
   "drop-request",
+  // @fault drop-response: Applies the request, then resets the connection
   "drop-response",
+  // @fault hang: Reads the request, and never applies it or responds.
+  //   Only the client can end it, even after the fault is removed
   "hang",
+  // @fault delay: Waits `delayMs` before applying the request
   "delay",
+  // @fault delay-response: Applies the request, then waits `delayMs`
   "delay-response",
+  // @fault duplicate: Applies the request again after `delayMs`. The client gets the first response
   "duplicate",
+  // @fault error: Returns `status` and `message` without applying the request
   "error",
+  // @fault garbage: Applies the request and returns 200 without JSON
   "garbage",
+  // @fault lag: Keeps a replica `delayMs` behind its primary
   "lag",
 ] as const;
 
