@@ -148,6 +148,7 @@ export class LockServer<Env extends WorkerEnv = WorkerEnv> extends DurableObject
     return this.#getSpace(ref).held(page);
   }
 
+  /** Returns the wait-for graph. */
   async edges(ref: SpaceRef): Promise<readonly WaitEdge[]> {
     return this.#getSpace(ref).edges();
   }
