@@ -80,6 +80,8 @@ const simulations = testsWith(["SEEDS", "bug-detection-rate"]).filter(
 const longRuns = testsWith(Object.keys(LONG_RUNS).map((name) => `"${name}"`));
 const honoTests = [
   "functions/http/",
+  "test/manual.redis",
+  "test/guides.redis",
   ...testsWith(["hono"]).filter((file) => file.startsWith("functions/")),
 ];
 

@@ -1,5 +1,6 @@
 /** The rules for callers and options that `rateLimit` and `upstashRateLimit` share. */
 import { type Context, Hono, type MiddlewareHandler } from "hono";
+import { mount } from "hono/mount";
 import { describe, expect, it } from "vitest";
 import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
@@ -110,8 +111,8 @@ it("lets a mount's caller act in the tenant of the check, unless it names anothe
   app.route("/shared", leaderboard({ caller: () => ({ tenant: "main", scopes: ["read"] }) }));
   for (const name of ["north", "main"])
     await kv(name).leaderboard("wins", { mode: "best" }).submit(`${name}-player`, 1);
-  const top = async (mount: string, tenant: string) =>
-    await (await get(tenant, {}, `/${mount}/boards/wins/top`)).text();
+  const top = async (prefix: string, tenant: string) =>
+    await (await get(tenant, {}, `/${prefix}/boards/wins/top`)).text();
   expect(await top("own", "north")).toContain("north-player");
   expect(await top("shared", "north")).toContain("main-player");
   expect(await top("own", "")).toContain('"code":"unauthorized"');
@@ -121,7 +122,7 @@ describe("in an inner app, which inherits no tenant", () => {
   const read = () => ({ scopes: ["read"] }) as const;
   async function getInner(inner: Hono, path: string, headers = {}) {
     const { app, get } = appBehindCheck();
-    app.mount("/inner", inner.onError((error, c) => c.text(error.message, 500)).fetch);
+    app.all("/inner/*", mount(inner.onError((error, c) => c.text(error.message, 500)).fetch));
     return await (await get("north", headers, `/inner${path}`)).text();
   }
 

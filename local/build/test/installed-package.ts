@@ -29,6 +29,9 @@ const RECIPE = [
   "local/build/test/installed-package.ts",
 ];
 
+/** The development dependency with the version of Hono to install. */
+const HONO = process.env["HONO"] === "5" ? "hono-5" : "hono";
+
 const execute = promisify(execFile);
 
 export interface InstalledPackage {
@@ -74,7 +77,7 @@ export async function installPackage(app: string): Promise<InstalledPackage> {
 /** Returns the folder of the shared installation. Do not write to it. */
 export async function sharedInstallation(): Promise<string> {
   const recipe = RECIPE.map((path) => readFileSync(join(ROOT, path), "utf8")).join();
-  const installed = join(SHARED, sourcesHash(ROOT, recipe));
+  const installed = join(SHARED, sourcesHash(ROOT, recipe + HONO));
   await mkdir(SHARED, { recursive: true });
   const lock = await lockFolder(SHARED, INSTALL_TIMEOUT_MS);
   try {
@@ -98,7 +101,7 @@ async function install(installed: string): Promise<void> {
   await mkdir(draft);
   await writeFile(join(draft, "package.json"), JSON.stringify({ private: true, type: "module" }));
   const { devDependencies } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8"));
-  const wanted = [tarball, `hono@${devDependencies.hono}`];
+  const wanted = [tarball, `hono@${devDependencies[HONO]}`];
   await run("npm", ["install", "--no-audit", "--no-fund", ...wanted], draft);
   await rename(draft, installed);
 }

@@ -227,7 +227,9 @@ function examplesOf(path: string): Example[] {
 function mountLine(alias: string, code: string): string {
   if (/^export default (?:app|new Hono)/m.test(code)) return `app.route("/", ${alias}.default);`;
   if (/^const app = /m.test(code)) return `app.route("/", ${alias}.app);`;
-  return /^export default/m.test(code) ? `app.mount("/path", ${alias}.default.fetch);` : "";
+  if (!/^export default/m.test(code)) return "";
+  return `import { mount as ${alias}Mount } from "hono/mount";
+    app.all("/path/*", ${alias}Mount(${alias}.default.fetch));`;
 }
 
 describe("a page that names a topic or a board", () => {

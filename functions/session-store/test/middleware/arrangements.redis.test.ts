@@ -1,6 +1,7 @@
 /** A check or sign-in without `tenant`, in each position relative to a check for the tenant `north`. */
 import { type Context, Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
+import { mount } from "hono/mount";
 import { describe, inject, it } from "vitest";
 import { tenancy } from "../../../http/tenant-option.ts";
 import { withSession } from "../../index.ts";
@@ -28,7 +29,7 @@ const ARRANGEMENTS: Record<string, [build: (handler: Handler) => unknown, expect
         .route("/", plainApp(handler)),
     INHERITS,
   ],
-  "mount()": [(handler) => behindNorth().mount("/", plainApp(handler).fetch), THROWS_BEHIND],
+  "mount()": [(handler) => behindNorth().all("/*", mount(plainApp(handler).fetch)), THROWS_BEHIND],
   "fetch(c.req.raw)": [
     (handler) => behindNorth().all("*", (c) => plainApp(handler).fetch(c.req.raw, c.env)),
     THROWS_BEHIND,
