@@ -4,6 +4,7 @@
  * operator deletes all keys, the ring ends and a new ring is created. The coordinator can crash at any point, because
  * each step is persisted before the next.
  */
+import { orNull } from "../../shared/kernel/errors.ts";
 import type { Clock } from "../../shared/kernel/time.ts";
 import {
   assign,
@@ -32,7 +33,6 @@ import {
 import { type Rejection, rejection } from "./membership-changes.ts";
 import { prepareConfiguration } from "./prepare-configuration.ts";
 import type { RingRows } from "./ring-rows.ts";
-import { orNull } from "./round-context.ts";
 
 export interface CoordinatorDeps {
   readonly rows: RingRows;

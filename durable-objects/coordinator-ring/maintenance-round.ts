@@ -5,6 +5,7 @@
  * Rows are reread after every call to a node, because they may have changed during the call. They are persisted before
  * the next call, so that a restarted coordinator resumes from them.
  */
+import { orNull } from "../../shared/kernel/errors.ts";
 import {
   type Configuration,
   minEpochOf,
@@ -15,7 +16,6 @@ import {
 import { type Health, nextStep, type Reason, type Step, URGENT_REASONS } from "./partition-plan.ts";
 import { type Change, prepareConfiguration } from "./prepare-configuration.ts";
 import type { PartitionRow, PublishedChange, RoundDeps } from "./round-context.ts";
-import { orNull } from "./round-context.ts";
 import { copyRound } from "./sync-partitions.ts";
 import { sweepAtMs, sweepRound } from "./tombstone-sweep.ts";
 

@@ -8,11 +8,10 @@
  * had its data, unless another database was admitted in between. A node that looked empty at its own address is never
  * trusted again, because any data that appears there later is a backup.
  */
+import { orNull } from "../../shared/kernel/errors.ts";
 import { nodesOf, withPromises } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import type { CoordinatorDeps } from "./lifecycle.ts";
-import type { NodeRow, RingRows } from "./ring-rows.ts";
-import { createLedger } from "./ring-rows.ts";
-import { orNull } from "./round-context.ts";
+import { createLedger, type NodeRow, type RingRows } from "./ring-rows.ts";
 
 /** Stores the configured addresses. Returns whether a node's address has changed. */
 export function recordAddresses({ rows, configured, clock }: CoordinatorDeps): boolean {

@@ -3,19 +3,18 @@
  * Probes the nodes for liveness and data loss, and stores the results.
  */
 
-import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { orFailure, orNull, UpstreamError } from "../../shared/kernel/errors.ts";
 import {
   minEpochOf,
   nodesOf,
   QUORUM,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { isFull } from "../../shared/redis/even-if-full.ts";
-import { type Failures, orFailure } from "../../shared/redis/explain-failure.ts";
+import type { Failures } from "../../shared/redis/explain-failure.ts";
 import { applyProbe, nodeTimeoutMs } from "./failure-detector.ts";
 import type { CoordinatorDeps } from "./lifecycle.ts";
 import { inspectNode } from "./maintenance-round.ts";
 import { createLedger } from "./ring-rows.ts";
-import { orNull } from "./round-context.ts";
 
 /** A round probes the nodes if the last probe is at least this old. */
 export const PROBE_INTERVAL_MS = 1_000;

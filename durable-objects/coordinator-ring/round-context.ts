@@ -3,10 +3,8 @@
  * The context of a coordinator round: the partition rows, the ledger that stores them, and calls to the nodes.
  */
 
-import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Configuration } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import type { RingMaintenance } from "../../shared/protocols/coordinator-ring/node-interface.ts";
-import { orFailure } from "../../shared/redis/explain-failure.ts";
 import type { PartitionState, Reason, Target } from "./partition-plan.ts";
 
 export interface PartitionRow extends PartitionState {
@@ -99,13 +97,4 @@ export interface RoundDeps extends CopyDeps {
   readonly sweeps: Map<number, Sweep>;
   /** Whether the round has time left to copy more data. */
   readonly hasTime: () => boolean;
-}
-
-/**
- * Returns the result of a call to a node, or null if the node fails to respond. Any error other than an UpstreamError
- * is a bug and is rethrown.
- */
-export async function orNull<Result>(call: () => Promise<Result>): Promise<Result | null> {
-  const result = await orFailure(call);
-  return result instanceof UpstreamError ? null : result;
 }

@@ -4,7 +4,7 @@
  * partitions with different digests are copied. A single call to a node covers all its partitions.
  */
 
-import { isUpstreamSubrequestLimit } from "../../shared/kernel/errors.ts";
+import { isUpstreamSubrequestLimit, orNull } from "../../shared/kernel/errors.ts";
 import { forEachConcurrently } from "../../shared/kernel/for-each-concurrently.ts";
 import {
   type Configuration,
@@ -15,7 +15,6 @@ import {
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts";
 import type { PartitionRow, RoundDeps } from "./round-context.ts";
-import { orNull } from "./round-context.ts";
 import { type CopyPageResult, copyPage } from "./sync-page.ts";
 
 export interface Pass {

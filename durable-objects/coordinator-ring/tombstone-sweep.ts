@@ -11,13 +11,13 @@
  * are left for an extra fraction of their lifetime, because values that expire one after another would otherwise cause
  * a sweep every few minutes.
  */
+import { orNull } from "../../shared/kernel/errors.ts";
 import { forEachConcurrently } from "../../shared/kernel/for-each-concurrently.ts";
 import { nodesOf } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { removalDelayMs } from "../../shared/protocols/coordinator-ring/expiry.ts";
 import type { RingKey } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { indexMember } from "../../shared/protocols/coordinator-ring/partition.ts";
 import type { Backfill, PartitionRow, RoundDeps, Sweep } from "./round-context.ts";
-import { orNull } from "./round-context.ts";
 import {
   assertAccepted,
   dueAtMs,

@@ -2,8 +2,9 @@
  * @module
  * Sends one step to all nodes in parallel, and determines the majority result.
  */
+
 import { isNonRetryable } from "../../shared/kernel/attempts.ts";
-import { STORE_DOWN, UpstreamError } from "../../shared/kernel/errors.ts";
+import { orFailure, STORE_DOWN, UpstreamError } from "../../shared/kernel/errors.ts";
 import { isStoreRejection } from "../../shared/redis/explain-failure.ts";
 import type { LockNode, Step, StepResult } from "./lock-node.ts";
 
@@ -41,7 +42,7 @@ const majoritySize = (nodes: readonly LockNode[]) => Math.floor(nodes.length / 2
 
 export function vote(nodes: readonly LockNode[], step: Step): Vote {
   const majority = majoritySize(nodes);
-  const replies = nodes.map((node) => tryStep(node, step));
+  const replies = nodes.map((node) => orFailure(() => node.runStep(step)));
   let acceptCount = 0;
   let rejectCount = 0;
   let leftMs: number | null = null;
@@ -113,13 +114,4 @@ function tooFewNodesResult(nodes: readonly LockNode[], results: Vote["results"])
     .filter((error) => error.storeCode !== STORE_DOWN)
     .find(isStoreRejection)?.storeCode;
   return { kind: "too_few_nodes", ...(rejection && { rejection }) };
-}
-
-async function tryStep(node: LockNode, step: Step): Promise<StepResult | UpstreamError> {
-  try {
-    return await node.runStep(step);
-  } catch (error) {
-    if (error instanceof UpstreamError) return error;
-    throw error;
-  }
 }

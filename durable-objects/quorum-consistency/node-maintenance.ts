@@ -17,27 +17,30 @@
  *
  * Long because the steps of a round share their state, and their order is part of the protocol.
  */
+
 import { proportionalDelayMs } from "../../shared/kernel/backoff.ts";
-import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { orFailure, UpstreamError } from "../../shared/kernel/errors.ts";
 import { maxBallot, newBallot } from "../../shared/protocols/quorum-consistency/ballot.ts";
 import {
   COLLECTION_DELAY_MS,
   collectTombstones,
 } from "../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import { isReplaced, nextEpoch } from "../../shared/protocols/quorum-consistency/epoch.ts";
-import type {
-  Node,
-  VotingStatus,
+import {
+  type Node,
+  STRIPES,
+  type VotingStatus,
 } from "../../shared/protocols/quorum-consistency/node-interface.ts";
-import { STRIPES } from "../../shared/protocols/quorum-consistency/node-interface.ts";
 import { MAJORITY } from "../../shared/protocols/quorum-consistency/query-voters.ts";
 import {
   beginRecovery,
   continueRecovery,
   type MaintenanceQuorum,
 } from "../../shared/protocols/quorum-consistency/recover-node.ts";
-import type { RedisNode } from "../../shared/protocols/quorum-consistency/redis/redis-node.ts";
-import { VOTERS } from "../../shared/protocols/quorum-consistency/redis/redis-node.ts";
+import {
+  type RedisNode,
+  VOTERS,
+} from "../../shared/protocols/quorum-consistency/redis/redis-node.ts";
 import {
   handOff,
   type RepairProgress,
@@ -49,7 +52,6 @@ import {
   explainFailures,
   type Failures,
   findFailures,
-  orFailure,
 } from "../../shared/redis/explain-failure.ts";
 import { findBootstrapObstacle } from "../bootstrap-obstacle.ts";
 import type { MaintenanceMetadata, MaintenanceRows, Operation } from "./maintenance-rows.ts";

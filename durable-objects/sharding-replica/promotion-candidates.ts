@@ -1,6 +1,7 @@
 /** @module Reads a shard's databases before a promotion, and finds the replica with the newest data. */
+
 import type { StoreShard } from "../../shared/config/databases.ts";
-import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
+import { isUpstreamSubrequestLimit, orFailure, UpstreamError } from "../../shared/kernel/errors.ts";
 import { timeOfSequence } from "../../shared/protocols/sharding-replica/sequence.ts";
 import {
   hasLost,
@@ -8,7 +9,6 @@ import {
   type ShardState,
   type ShardStore,
 } from "../../shared/protocols/sharding-replica/shard-state.ts";
-import { orFailure } from "../../shared/redis/explain-failure.ts";
 import type { MoveContext } from "./move-slots.ts";
 import type { ShardRow } from "./rows.ts";
 

@@ -1,4 +1,4 @@
-import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { orNull } from "../../shared/kernel/errors.ts";
 import type { PostgresPort } from "../../shared/postgres/port.ts";
 import { metricsTotals } from "../http/metrics/hub-client.ts";
 import type { Deps } from "../runtime/deps.ts";
@@ -30,7 +30,7 @@ export interface Stats extends Readonly<Record<CacheEvent, number>> {
 export async function readStats(deps: Deps, postgres: PostgresPort | null): Promise<Stats> {
   const [totals, outboxPending] = await Promise.all([
     metricsTotals(deps.isolate, deps),
-    postgres && tryCountPending(postgres, deps.config.instance),
+    postgres && orNull(() => countPending(postgres, deps.config.instance)),
   ]);
   const events = totals[METRICS_SUBJECT] ?? {};
   const total = (count: CacheEvent) => events[`event:${count}`] ?? 0;
@@ -43,13 +43,4 @@ export async function readStats(deps: Deps, postgres: PostgresPort | null): Prom
     databaseQueries: total("databaseQueries"),
     outboxPending,
   };
-}
-
-async function tryCountPending(postgres: PostgresPort, instance: string): Promise<number | null> {
-  try {
-    return await countPending(postgres, instance);
-  } catch (error) {
-    if (error instanceof UpstreamError) return null;
-    throw error;
-  }
 }

@@ -2,23 +2,14 @@
  * @module
  * Reports the nodes' state to operators.
  */
-import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { orNull } from "../../shared/kernel/errors.ts";
 import { toVisibleRecord } from "../../shared/protocols/quorum-consistency/read.ts";
 import { versionOf } from "../../shared/protocols/quorum-consistency/record.ts";
 import type { MaintenanceQuorum } from "../../shared/protocols/quorum-consistency/recover-node.ts";
 
-async function orNull<Result>(work: Promise<Result>): Promise<Result | null> {
-  try {
-    return await work;
-  } catch (error) {
-    if (!(error instanceof UpstreamError)) throw error;
-    return null;
-  }
-}
-
 /** Reads which version of a record each node holds. */
 export async function readReplicas({ voters }: MaintenanceQuorum, name: string) {
-  const replies = await Promise.all(voters.map((voter) => orNull(voter.read(name))));
+  const replies = await Promise.all(voters.map((voter) => orNull(() => voter.read(name))));
   const newest = replies.reduce(
     (ballot, reply) => (reply?.kind === "holds" && reply.ballot > ballot ? reply.ballot : ballot),
     "",
@@ -40,7 +31,7 @@ export async function countHints({ voters }: MaintenanceQuorum) {
   return await Promise.all(
     voters.map(async ({ id: node }) => {
       const holders = voters.filter(({ id }) => id !== node);
-      const replies = await Promise.all(holders.map((holder) => orNull(holder.hints(node))));
+      const replies = await Promise.all(holders.map((holder) => orNull(() => holder.hints(node))));
       const hints = replies.flatMap((reply) => (reply === null ? [] : [reply]));
       const oldest = hints.flatMap(({ oldestAtMs }) => (oldestAtMs === null ? [] : [oldestAtMs]));
       return {

@@ -50,6 +50,24 @@ export class UpstreamError extends BrandedError {
   }
 }
 
+/** Returns a store's failure instead of throwing it. Any other error is a bug and is rethrown. */
+export async function orFailure<Result>(
+  call: () => Promise<Result>,
+): Promise<Result | UpstreamError> {
+  try {
+    return await call();
+  } catch (error) {
+    if (!(error instanceof UpstreamError)) throw error;
+    return error;
+  }
+}
+
+/** Like `orFailure`, but returns null if the store fails. */
+export async function orNull<Result>(call: () => Promise<Result>): Promise<Result | null> {
+  const result = await orFailure(call);
+  return result instanceof UpstreamError ? null : result;
+}
+
 /**
  * The `storeCode` for an invocation that has reached the subrequest limit of its Workers plan: 50 to outside hosts on
  * the Free plan, and by default 10,000 on the Paid plan (Workers limits, "Subrequests"). The runtime rejects further

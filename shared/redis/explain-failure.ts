@@ -1,5 +1,5 @@
 /** @module Says why a call to a Redis database has failed, for the statuses and errors that operators read. */
-import { SUBREQUEST_LIMIT_CODE, UpstreamError } from "../kernel/errors.ts";
+import { orFailure, SUBREQUEST_LIMIT_CODE, UpstreamError } from "../kernel/errors.ts";
 import { MAX_REQUESTS, RATE_LIMITED } from "./classify-error.ts";
 
 /** Keyed by `storeCode`. */
@@ -46,18 +46,6 @@ export async function findFailures(
       return result instanceof UpstreamError ? [[name, result] as const] : [];
     }),
   );
-}
-
-/** Returns a database's failure instead of throwing it. */
-export async function orFailure<Result>(
-  call: () => Promise<Result>,
-): Promise<Result | UpstreamError> {
-  try {
-    return await call();
-  } catch (error) {
-    if (!(error instanceof UpstreamError)) throw error;
-    return error;
-  }
 }
 
 /** Whether the database itself has responded with an error, which then says more than that it is unavailable. */

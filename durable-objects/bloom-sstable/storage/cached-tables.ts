@@ -7,8 +7,9 @@
  * 2. Table IDs are random and never reused, so a cached part is never stale.
  * 3. Scans, compactions and `verify` do not use this cache.
  */
+
 import { fromBase64, toBase64 } from "../../../shared/kernel/encoding/base64.ts";
-import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { orNull } from "../../../shared/kernel/errors.ts";
 import type { RedisArgument, RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { stripValidChecksum } from "../table/checksum.ts";
 import type { TableStorage } from "./table-storage.ts";
@@ -37,12 +38,8 @@ export function cachedTables(deps: CachedTablesDeps): TableStorage {
   const { tables, redis, cacheKey, counts, takeCall = () => true } = deps;
   const tryRedis = async (...command: [string, ...RedisArgument[]]): Promise<RedisReply> => {
     if (!takeCall()) return null;
-    try {
-      return await redis().command(command, { timeoutMs: TIMEOUT_MS, timeoutMaxMs: TIMEOUT_MS });
-    } catch (error) {
-      if (error instanceof UpstreamError) return null;
-      throw error;
-    }
+    const options = { timeoutMs: TIMEOUT_MS, timeoutMaxMs: TIMEOUT_MS };
+    return await orNull(() => redis().command(command, options));
   };
   return {
     ...tables,

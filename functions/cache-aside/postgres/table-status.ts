@@ -1,5 +1,5 @@
 /** @module Looks up in Postgres' catalog whether the items table still exists. */
-import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { orNull } from "../../../shared/kernel/errors.ts";
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
 
 /**
@@ -21,12 +21,7 @@ WHERE c.relname IN ('edge_kv_items', 'items')
 export async function findItemsTable(
   postgres: PostgresPort,
 ): Promise<"present" | "lost" | "unknown"> {
-  try {
-    const [row] = await postgres.query(STATUS_SQL, [], { isRead: true });
-    const status = row?.["status"];
-    return status === "present" || status === "lost" ? status : "unknown";
-  } catch (error) {
-    if (error instanceof UpstreamError) return "unknown";
-    throw error;
-  }
+  const rows = await orNull(() => postgres.query(STATUS_SQL, [], { isRead: true }));
+  const status = rows?.[0]?.["status"];
+  return status === "present" || status === "lost" ? status : "unknown";
 }

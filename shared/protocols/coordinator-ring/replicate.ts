@@ -1,4 +1,4 @@
-import { UpstreamError } from "../../kernel/errors.ts";
+import { orNull } from "../../kernel/errors.ts";
 import { type Configuration, hasQuorum, minEpochOf, nodesOf } from "./configuration.ts";
 import { isTrimDue } from "./lineage.ts";
 import type { RecordsRequest, RingNodes, TrimRequest } from "./node-interface.ts";
@@ -63,9 +63,5 @@ export async function trimLineage(
   { leader }: Configuration,
   request: TrimRequest,
 ): Promise<void> {
-  try {
-    await nodes.trim(leader, request);
-  } catch (error) {
-    if (!(error instanceof UpstreamError)) throw error;
-  }
+  await orNull(() => nodes.trim(leader, request));
 }

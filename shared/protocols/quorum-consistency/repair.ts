@@ -7,14 +7,14 @@
  * A record is sent again under its own ballot, so it never replaces a newer one, however late it arrives. Reads and
  * writes are correct without this module, which only saves them from repairing records themselves.
  */
+
 import { attemptRead } from "../../kernel/attempts.ts";
-import { UpstreamError } from "../../kernel/errors.ts";
+import { orFailure, UpstreamError } from "../../kernel/errors.ts";
 import { type AgreeOptions, agree, toFullRecord } from "./agree.ts";
 import type { Node } from "./node-interface.ts";
 import type { Quorum } from "./query-voters.ts";
 import type { RecordHead } from "./record.ts";
-import type { MaintenanceQuorum } from "./recover-node.ts";
-import { type ScanCursors, scanStripe } from "./recover-node.ts";
+import { type MaintenanceQuorum, type ScanCursors, scanStripe } from "./recover-node.ts";
 import { isOutOfSubrequests, NoAgreement } from "./round-failure.ts";
 import type { Voter } from "./voter.ts";
 
@@ -30,18 +30,9 @@ export async function handOff(
   const holders = nodes.filter(({ id }) => !missed.some((voter) => voter.id === id));
   for (const { id } of missed) {
     for (const holder of holders) {
-      if (await succeeds(holder.hint(id, name))) break;
+      const result = await orFailure(() => holder.hint(id, name));
+      if (!(result instanceof UpstreamError)) break;
     }
-  }
-}
-
-async function succeeds(work: Promise<unknown>): Promise<boolean> {
-  try {
-    await work;
-    return true;
-  } catch (error) {
-    if (!(error instanceof UpstreamError)) throw error;
-    return false;
   }
 }
 
