@@ -9,7 +9,7 @@
  * has version 2. Scripts compare the whole stored text with the one that the Worker has cached, so a Worker never acts
  * on a configuration that has been replaced.
  */
-import { MalformedReply } from "../../shared/redis/reply.ts";
+import { MalformedReply, oneOf } from "../../shared/redis/reply.ts";
 import type { Order } from "./score-encoding.ts";
 import { WINDOWS, type Window } from "./time-windows.ts";
 
@@ -103,12 +103,6 @@ export function guessBoard(definition: string | undefined): Board {
       ? `${ANY_BOARD_REVISION} 0 ${CATCH_ALL_DEFINITION}`
       : `${EXACT_DEFINITION_REVISION} 0 ${definition}`,
   );
-}
-
-function oneOf<Value extends string>(values: readonly Value[], text: string | undefined): Value {
-  const match = values.find((value) => value === text);
-  if (match === undefined) throw new MalformedReply();
-  return match;
 }
 
 export interface Difference {

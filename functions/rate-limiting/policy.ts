@@ -13,8 +13,9 @@
  *
  *     <revision> 1 fixed-window 10000 86400000 10000 open <since> Europe/Berlin
  */
+
 import { PERIOD_MS } from "../../shared/protocols/rate-limiting/limits.ts";
-import { MalformedReply } from "../../shared/redis/reply.ts";
+import { MalformedReply, oneOf } from "../../shared/redis/reply.ts";
 import { PERIODS, type Period } from "./quota/periods.ts";
 
 /** The algorithms that count in windows of any length. */
@@ -166,10 +167,4 @@ function parsePositiveInteger(text: string | undefined): number {
   const number = Number(text);
   if (!Number.isSafeInteger(number) || number < 1) throw new MalformedReply();
   return number;
-}
-
-function oneOf<Value extends string>(values: readonly Value[], text: string | undefined): Value {
-  const match = values.find((value) => value === text);
-  if (match === undefined) throw new MalformedReply();
-  return match;
 }

@@ -231,7 +231,7 @@ function mayLast({ dependency, fault, storeCode }: UpstreamError): boolean {
   );
 }
 
-function isExpired(reply: { readonly kind: string }): reply is Expired {
+export function isExpired(reply: { readonly kind: string }): reply is Expired {
   return reply.kind === "expired";
 }
 

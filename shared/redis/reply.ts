@@ -44,6 +44,15 @@ export function list(reply: RedisReply | undefined): readonly RedisReply[] {
   return reply;
 }
 
+export function oneOf<Value extends string>(
+  values: readonly Value[],
+  reply: RedisReply | undefined,
+): Value {
+  const match = values.find((value) => value === reply);
+  if (match === undefined) throw new MalformedReply();
+  return match;
+}
+
 /** Reads null as null and anything else with `read`. Lua's `false` arrives as null. */
 export function nullable<Value>(
   reply: RedisReply | undefined,

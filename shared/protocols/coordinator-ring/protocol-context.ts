@@ -3,7 +3,7 @@
  * The dependencies that a Worker injects into this protocol, and its parallel calls to several nodes.
  */
 
-import type { Attempts, Expired } from "../../kernel/attempts.ts";
+import { type Attempts, type Expired, isExpired } from "../../kernel/attempts.ts";
 import {
   isUpstreamSubrequestLimit,
   subrequestLimitError,
@@ -234,8 +234,4 @@ export async function sendWithSkewRetry<Reply extends { readonly kind: string }>
     if (!isExpired(retried)) return retried;
   }
   throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "not_applied" });
-}
-
-function isExpired(reply: { readonly kind: string }): reply is Expired {
-  return reply.kind === "expired";
 }

@@ -2,11 +2,12 @@
  * @module
  * The Redis implementation of the node calls that only the coordinator makes.
  */
+
 import { withClock } from "../../../redis/clock.ts";
 import { evenIfFull } from "../../../redis/even-if-full.ts";
 import { listMembers } from "../../../redis/members.ts";
 import type { RedisArgument, RedisCallOptions } from "../../../redis/port.ts";
-import { integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
+import { integer, list, nullable, oneOf, text } from "../../../redis/reply.ts";
 import { defineScript } from "../../../redis/script.ts";
 import {
   type Admission,
@@ -67,7 +68,7 @@ const runIdentify = defineScript<[string], [string], MethodResult<"identify">>(
 );
 const runAdmit = defineScript<string[], Args, MethodResult<"admit">>(
   withClock(partitionScript(admitSource)),
-  oneOf("admitted", "refused"),
+  (reply) => oneOf(["admitted", "refused"], reply),
 );
 const runComplete = defineScript<string[], Args, MethodResult<"complete">>(
   partitionScript(completeSource),
@@ -82,9 +83,8 @@ const runRefresh = defineScript<string[], Args, MethodResult<"refresh">>(
   recordScript(refreshSource),
   decodeStatus("refreshed"),
 );
-const runForget = defineScript<string[], Args, MethodResult<"forget">>(
-  forgetSource,
-  oneOf("more", "forgotten", "refused"),
+const runForget = defineScript<string[], Args, MethodResult<"forget">>(forgetSource, (reply) =>
+  oneOf(["more", "forgotten", "refused"], reply),
 );
 
 export function redisMaintenance(parts: RedisNodesOptions): RingMaintenance {
@@ -193,14 +193,6 @@ function admissionMethods(parts: RedisNodesOptions) {
         options(),
       ),
   } satisfies Pick<RingMaintenance, "identity" | "identify" | "admit">;
-}
-
-function oneOf<Kind extends string>(...kinds: readonly Kind[]) {
-  return (reply: unknown): Kind => {
-    const found = kinds.find((kind) => kind === reply);
-    if (found === undefined) throw new MalformedReply();
-    return found;
-  };
 }
 
 const identityText = ({ nonce, createdAt }: Identity) => `${nonce} ${createdAt}`;
