@@ -1,5 +1,6 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import {
+  cookieKeys,
   linkedCookieKeys,
   type NoSession,
   type ReadAccess,
@@ -8,8 +9,9 @@ import {
 } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { cookieLifetimeMs } from "./record.ts";
-import { type ListedSession, sendList } from "./redis/list-script.ts";
+import { type ListedSession, runList } from "./redis/list-script.ts";
 import { touchIfDue } from "./redis/touch.ts";
+import { tokenHash } from "./tokens.ts";
 
 export interface Device extends Omit<ListedSession, "expiresAtMs"> {
   /** Whether this is the caller's own session. */
@@ -29,9 +31,13 @@ export async function listSessions(
   context: ReadAccess,
   cookie: SessionCookie,
 ): Promise<DeviceListResult> {
+  const { session, user } = cookieKeys(context, cookie);
   const linked = linkedCookieKeys(context, cookie);
+  const linkedKeys = linked === null ? [] : [linked.user];
   const reply = await attemptRead(context.attempts, (timeoutMs) =>
-    sendList(context, cookie, { linked, timeoutMs }),
+    runList(context.redis, [session, user, ...linkedKeys], [tokenHash(cookie.token)], {
+      timeoutMs,
+    }),
   );
   if (reply.kind === "no_session") return reply;
   if (context.renew !== false) touchIfDue(context, cookie, reply);

@@ -10,9 +10,12 @@
  * 3. After ending all others, the caller's session has one valid token. A stolen copy of an older or newer cookie of
  *    this session therefore stops working too.
  */
+
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
-import { workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
+  cookieKeys,
   linkedCookieKeys,
   markAmbiguous,
   type NoSession,
@@ -23,7 +26,8 @@ import {
 } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { sessionKeys } from "./redis/keys.ts";
-import { sendEnd, sendEndOthers } from "./redis/revoke-script.ts";
+import { runEnd, runEndOthers } from "./redis/revoke-script.ts";
+import { tokenHash } from "./tokens.ts";
 
 export type EndSessionResult =
   | { readonly kind: "ended" }
@@ -39,9 +43,16 @@ export async function endSession(
   publicId: string = cookie.publicId,
 ): Promise<EndSessionResult> {
   const isOwn = publicId === cookie.publicId;
+  const { session, user } = cookieKeys(context, cookie);
+  const target = cookieKeys(context, { ...cookie, publicId });
   const linked = isOwn ? null : linkedCookieKeys(context, { ...cookie, publicId });
-  const written = await attemptWrite("redis", context.attempts, (attempt) =>
-    sendEnd(context, cookie, { publicId, linked, attempt }),
+  const written = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
+    runEnd(
+      evenIfFull(context.redis),
+      [session, user, target.session, ...(linked === null ? [] : [linked.user, linked.session])],
+      [tokenHash(cookie.token), publicId, expiresAtMs],
+      { timeoutMs },
+    ),
   );
   return markAmbiguous(written);
 }
@@ -66,12 +77,25 @@ export async function endOtherSessions(
   context: SessionAccess,
   cookie: SessionCookie,
 ): Promise<EndOthersResult> {
+  const keys = cookieKeys(context, cookie);
   const linked = linkedCookieKeys(context, cookie);
   const [newestSecret] = context.secrets;
+  // The session gets this token if the caller's is an old one from before a rotation.
   const freshToken = newToken(context);
-  const operationId = workerOperationId(context.newId());
-  const { reply } = await attemptWrite("redis", context.attempts, (attempt) =>
-    sendEndOthers(context, cookie, { operationId, freshToken, linked, attempt }),
+  const operationKey = keys.operation(workerOperationId(context.newId()));
+  const { reply } = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
+    runEndOthers(
+      evenIfFull(context.redis),
+      [operationKey, keys.session, keys.user, ...(linked === null ? [] : [linked.user])],
+      [
+        tokenHash(cookie.token),
+        cookie.publicId,
+        tokenHash(freshToken),
+        expiresAtMs,
+        expiresAtMs + RESULT_MARGIN_MS,
+      ],
+      { timeoutMs },
+    ),
   );
   if (reply.kind === "no_session") return reply;
   const { kind, ended, freshLifeMs: lifeMs } = reply;

@@ -12,7 +12,7 @@
  * 2. At a login (any change of privileges) the successor is random and there is no grace period: a token that was
  *    stolen or planted earlier stops working.
  */
-import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
+import { attemptWrite, type Expired } from "../../shared/kernel/attempts.ts";
 import { expired, integer, list, nullable, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
 import {
@@ -33,16 +33,6 @@ import rotateSource from "./redis/rotate.lua";
 import { touchIfDue } from "./redis/touch.ts";
 import { deriveSuccessor, tokenHash } from "./tokens.ts";
 
-export interface RotationRequest {
-  /** The token that replaces the cookie's token. */
-  readonly successor: string;
-  /** The id of the secret that `successor` is derived from, or "" if the successor is random. */
-  readonly kid: string;
-  /** How long the old token stays valid. 0 invalidates it and all its predecessors immediately. */
-  readonly graceMs: number;
-  readonly attempt: WriteAttempt;
-}
-
 export interface RotationReply extends Omit<Lifetime, "publicId"> {
   readonly kind: "rotated";
   /**
@@ -52,21 +42,6 @@ export interface RotationReply extends Omit<Lifetime, "publicId"> {
   readonly nowMs: number;
   /** The session's own idle timeout, or null if the policy's applies. */
   readonly idleMs: number | null;
-}
-
-/** Sends one attempt to rotate a session's token. */
-function sendRotation(
-  context: SessionAccess,
-  cookie: SessionCookie,
-  { successor, kid, graceMs, attempt: { timeoutMs, expiresAtMs } }: RotationRequest,
-): Promise<RotationReply | NoSession | Expired> {
-  const keys = cookieKeys(context, cookie);
-  return runRotate(
-    context.redis,
-    [keys.session, keys.user],
-    [tokenHash(cookie.token), tokenHash(successor), kid, expiresAtMs, graceMs, PREDECESSORS_MAX],
-    { timeoutMs },
-  );
 }
 
 const runRotate = defineScript<
@@ -124,8 +99,14 @@ export async function rotateSession(
     : deriveSuccessor(cookie.token, newestSecret.secret);
   const kid = isLogin ? "" : newestSecret.kid;
   const graceMs = isLogin ? 0 : context.policy.graceMs;
-  const written = await attemptWrite("redis", context.attempts, (attempt) =>
-    sendRotation(context, cookie, { successor, kid, graceMs, attempt }),
+  const keys = cookieKeys(context, cookie);
+  const written = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
+    runRotate(
+      context.redis,
+      [keys.session, keys.user],
+      [tokenHash(cookie.token), tokenHash(successor), kid, expiresAtMs, graceMs, PREDECESSORS_MAX],
+      { timeoutMs },
+    ),
   );
   const reply = markAmbiguous(written);
   if (reply.kind === "no_session") return reply;

@@ -3,8 +3,10 @@
  * Backend operations on a user's sessions, without their cookie: list them, and end them after a ban or a password
  * change. Each call for one user takes one round trip.
  */
+
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
-import { workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import { SCAN_START, scanKeys } from "../../shared/redis/scan.ts";
 import {
   SCAN_REQUESTS_MAX,
@@ -16,9 +18,9 @@ import { filterActiveSessions } from "./devices.ts";
 import {
   countUserSessions,
   readSessionOwners,
-  sendEndAllByUser,
-  sendEndByUser,
-  sendListByUser,
+  runEnd,
+  runEndAll,
+  runList,
 } from "./redis/by-user-scripts.ts";
 import { sessionKey, sessionKeys, userKeys } from "./redis/keys.ts";
 import type { ListedSession } from "./redis/list-script.ts";
@@ -37,7 +39,7 @@ export async function listUserSessions(
 ): Promise<readonly ListedSession[]> {
   const { user } = userKeys({ instance: context.instance, tenant }, userHash);
   const found = await attemptRead(context.attempts, (timeoutMs) =>
-    sendListByUser(context.redis, user, timeoutMs),
+    runList(context.redis, [user], [], { timeoutMs }),
   );
   return filterActiveSessions(found);
 }
@@ -49,8 +51,13 @@ export async function endUserSessions(
 ): Promise<number> {
   const keys = userKeys({ instance: context.instance, tenant }, userHash);
   const operationKey = keys.operation(workerOperationId(context.newId()));
-  const { reply } = await attemptWrite("redis", context.attempts, (attempt) =>
-    sendEndAllByUser(context.redis, { operationKey, userKey: keys.user, attempt }),
+  const { reply } = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
+    runEndAll(
+      evenIfFull(context.redis),
+      [operationKey, keys.user],
+      [expiresAtMs, expiresAtMs + RESULT_MARGIN_MS],
+      { timeoutMs },
+    ),
   );
   removeAfterReply(context, tenant, reply.ended);
   return reply.count;
@@ -63,8 +70,10 @@ export async function endUserSession(
   publicId: string,
 ): Promise<void> {
   const keys = sessionKeys({ instance: context.instance, tenant }, { userHash, publicId });
-  await attemptWrite("redis", context.attempts, (attempt) =>
-    sendEndByUser(context.redis, keys, { publicId, attempt }),
+  await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
+    runEnd(evenIfFull(context.redis), [keys.user, keys.session], [publicId, expiresAtMs], {
+      timeoutMs,
+    }),
   );
 }
 

@@ -11,12 +11,9 @@
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import { cookieKeys, type NoSession, type SessionAccess } from "../context.ts";
-import type { SessionCookie } from "../cookie.ts";
+import type { NoSession } from "../context.ts";
 import { fieldPairs } from "../record.ts";
-import { tokenHash } from "../tokens.ts";
 import { withAuthentication } from "./authenticate.ts";
-import type { SessionKeys } from "./keys.ts";
 import listSource from "./list.lua";
 import type { SessionExpiry } from "./touch.ts";
 
@@ -37,23 +34,7 @@ export interface SessionsFound extends SessionExpiry {
   readonly kid: string;
 }
 
-/** Sends one attempt to list the sessions of the cookie's user. */
-export function sendList(
-  context: SessionAccess,
-  cookie: SessionCookie,
-  { linked, timeoutMs }: { readonly linked: SessionKeys | null; readonly timeoutMs: number },
-): Promise<SessionsFound | NoSession> {
-  const keys = cookieKeys(context, cookie);
-  const linkedKeys = linked === null ? [] : [linked.user];
-  return runList(
-    context.redis,
-    [keys.session, keys.user, ...linkedKeys],
-    [tokenHash(cookie.token)],
-    { timeoutMs },
-  );
-}
-
-const runList = defineScript<
+export const runList = defineScript<
   [session: string, user: string, ...linked: string[]],
   [tokenHash: string],
   SessionsFound | NoSession
