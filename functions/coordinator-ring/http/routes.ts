@@ -8,15 +8,19 @@ import type {
   StartResult,
 } from "../../../durable-objects/coordinator-ring/membership-changes.ts";
 import type { RecoveryResult } from "../../../durable-objects/coordinator-ring/recovery.ts";
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { Configuration } from "../../../shared/protocols/coordinator-ring/configuration.ts";
 import { readRecord } from "../../../shared/protocols/coordinator-ring/read.ts";
+import { measureValues } from "../../../shared/protocols/coordinator-ring/read-many.ts";
 import { writeRecord } from "../../../shared/protocols/coordinator-ring/write.ts";
 import { type Call, endpoint, withErrorHandler } from "../../http/endpoint.ts";
+import { msetRoute } from "../../http/key-value/mset.ts";
+import { writeReplicated } from "../../http/key-value/replicated-mset.ts";
 import { watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import { operationReply } from "../../http/long-running-operations.ts";
 import { json } from "../../http/reply.ts";
+import { JSON_BODY_BYTES_MAX } from "../../http/request/body.ts";
 import { locateKey, manyKeyRoutes } from "./mget-and-list-routes.ts";
-import { ringMsetRoute } from "./mset-route.ts";
 import { explainRingFault, noRingYet, rejectedOperation } from "./problems.ts";
 import { callCoordinator, createRingClient } from "./request-context.ts";
 import {
@@ -26,6 +30,7 @@ import {
   KEYS,
   LEAVE,
   LOCATE,
+  MSET,
   OPERATION,
   PARTITION_LEADERS,
   RECOVER,
@@ -53,6 +58,31 @@ const keyRoutes = watchedKeyRoutes(
       return result.written;
     },
   },
+);
+
+/** A value comes from two nodes, as text and parsed, and goes to two. */
+const VALUE_COPIES = 8;
+
+const manyWritesRoute = msetRoute(
+  MSET,
+  (call) => (batch) =>
+    writeReplicated(call, batch, {
+      copies: VALUE_COPIES,
+      measure(stores, keys, bytesMax) {
+        const places = keys.map((key) => locateKey(call, key));
+        return measureValues(createRingClient(call, bytesMax, stores), places, bytesMax);
+      },
+      writer(stores) {
+        // A long pipeline needs the timeout of a large value, or its node would be reported as silent.
+        const client = createRingClient(call, JSON_BODY_BYTES_MAX, stores);
+        return async ({ key, ...write }) =>
+          (await writeRecord(client, { ...locateKey(call, key), ...write })).written;
+      },
+      toFailure(error) {
+        if (!(error instanceof UpstreamError)) throw error;
+        return { kind: "failed", outcome: error.outcome, error, problem: explainRingFault(error) };
+      },
+    }),
 );
 
 const ringRoutes = [
@@ -119,7 +149,7 @@ const ringRoutes = [
 ];
 
 export const coordinatorRingRoutes = [
-  ...withErrorHandler(explainRingFault, [...keyRoutes, ...manyKeyRoutes, ringMsetRoute]),
+  ...withErrorHandler(explainRingFault, [...keyRoutes, ...manyKeyRoutes, manyWritesRoute]),
   ...ringRoutes,
 ];
 

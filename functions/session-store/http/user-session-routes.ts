@@ -10,13 +10,13 @@ import { empty, json } from "../../http/reply.ts";
 import { hashUserId } from "../redis/keys.ts";
 import { visibleTenants } from "../tenants.ts";
 import { endUserSession, endUserSessions, listUserSessions, listUsers } from "../user-sessions.ts";
-import { createContext, getLegacyOwner } from "./request-context.ts";
 import {
   END_USER_SESSION,
   END_USER_SESSIONS,
   LIST_USER_SESSIONS,
   LIST_USERS,
-} from "./user-session-endpoints.ts";
+} from "./endpoints.ts";
+import { createContext, getLegacyOwner } from "./request-context.ts";
 
 export const userSessionRoutes = [
   endpoint("GET /users", LIST_USERS, async (call) => {
