@@ -12,8 +12,10 @@ import {
   QUORUM,
   withPromises,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
-import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts";
-import type { NodePartitionStatus } from "../../shared/protocols/coordinator-ring/node-interface.ts";
+import {
+  EMPTY_DIGEST,
+  type NodePartitionStatus,
+} from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { type Failures, findFailures } from "../../shared/redis/explain-failure.ts";
 import { newRow } from "./bootstrap.ts";
 import { inspectNode } from "./maintenance-round.ts";

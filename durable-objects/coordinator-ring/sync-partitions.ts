@@ -13,7 +13,7 @@ import {
   nodesOf,
   QUORUM,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
-import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts";
+import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import type { PartitionRow, RoundDeps } from "./round-context.ts";
 import { type CopyPageResult, copyPage } from "./sync-page.ts";
 

@@ -24,11 +24,6 @@ const ABANDONED_ROWS_MAX = 200;
  */
 const TOMBSTONES_MAX = 2_000;
 
-const DRAIN_ROUNDS_MAX = 250;
-
-/** Minimum time before the deadline that is needed to start another round. */
-const DRAIN_ROUND_MS = 2_000;
-
 /** Counting stops at this limit, so that a large backlog does not slow down the query. */
 const PENDING_COUNT_MAX = 100_000;
 
@@ -97,23 +92,6 @@ export async function processOutbox(
     await attemptRead(attempts, (timeoutMs) => invalidateItems(redis, items, timeoutMs));
   }
   return abandoned;
-}
-
-/** Calls `processOutbox` until no abandoned rows remain or the deadline is near. Returns the number of invalidated items. */
-export async function drainOutbox(
-  stores: OutboxStores,
-  instance: string,
-  options?: SettleOptions,
-): Promise<number> {
-  let invalidatedCount = 0;
-  let confirmed: readonly PendingInvalidation[] = [];
-  for (let round = 0; round < DRAIN_ROUNDS_MAX; round += 1) {
-    if (stores.attempts.deadline.remainingMs() < DRAIN_ROUND_MS) break;
-    confirmed = await processOutbox(stores, instance, confirmed, options);
-    invalidatedCount += confirmed.length;
-    if (confirmed.length === 0) break;
-  }
-  return invalidatedCount;
 }
 
 const COUNT_PENDING_SQL = `SELECT count(*) AS pending FROM (

@@ -2,9 +2,10 @@ import { describe, it } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { buildOp } from "../../http/request/idempotency-key.ts";
-import { countPending, drainOutbox } from "../outbox.ts";
+import { countPending } from "../outbox.ts";
 import { writeItem } from "../postgres/items.ts";
 import type { ItemRef } from "../redis/keys.ts";
+import { drainOutbox } from "./drain-outbox.ts";
 import { createFixture, formatRead } from "./fixture.ts";
 import type { Service } from "./service.ts";
 

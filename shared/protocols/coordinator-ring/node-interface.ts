@@ -246,7 +246,7 @@ export interface NodePartitionStatus {
   readonly promised: number;
   /** `configurationText` of the newest configuration that the node has stored. */
   readonly text: string;
-  /** The digest of all ballots in the partition (`digest.ts`). Nodes with the same digest have the same records. */
+  /** The digest of all ballots in the partition (`partition.lua`). Nodes with the same digest have the same records. */
   readonly digest: string;
 }
 
@@ -304,3 +304,6 @@ export interface RingMaintenance extends RingNodes {
    */
   forget(node: string, request: PartitionScope): Promise<"more" | "forgotten" | "refused">;
 }
+
+/** The digest of a partition without records. */
+export const EMPTY_DIGEST = "0 0";

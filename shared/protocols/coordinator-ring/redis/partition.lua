@@ -56,7 +56,11 @@ local function read_record(key)
   }
 end
 
--- A pseudo-random number below 2^26 for each ballot (`digest.ts`).
+-- A pseudo-random number below 2^26 for each ballot. Each ballot is used once in a partition, so the set of ballots
+-- identifies the records of a node. Its digest consists of two sums of these numbers, because a sum is easy to update
+-- when a record changes (Bellare and Micciancio, "A new paradigm for collision-free hashing", 1997). Two different sets
+-- have the same digest about once in 2^50 cases, or once in 2^26 if they differ in a single record that was replaced
+-- hours later in the same epoch. No client can choose ballots.
 local function ballot_hash(epoch, counter, salt)
   if epoch == 0 then
     return 0

@@ -7,7 +7,6 @@ import type { Expired } from "../../../kernel/attempts.ts";
 import { evaluateWrite, knownOp, opsText, parseOps } from "../../records/write-conditions.ts";
 import { compareBallots, ZERO_BALLOT } from "../ballot.ts";
 import { configurationText, minEpochOf } from "../configuration.ts";
-import { computeDigest } from "../digest.ts";
 import { LINEAGE_LENGTH_MAX, type Ordered, skips } from "../lineage.ts";
 import type {
   Admission,
@@ -27,6 +26,7 @@ import type {
   WriteRequest,
 } from "../node-interface.ts";
 import { indexMember, keyOfMember } from "../partition.ts";
+import { computeDigest } from "./digest.ts";
 import { briefRecord, expiringLineage, expiryOf, fullRecord } from "./record-model.ts";
 
 /** Keys that one call of `forget` removes. */
