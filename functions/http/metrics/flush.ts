@@ -30,11 +30,8 @@ const OVERDUE_GRACE_MS = 5_000;
 
 /** The part of the hub that a flush needs. */
 export interface BatchSink {
-  /**
-   * Returns the sequence number up to which batches are stored. An older hub returns nothing, which means that all are
-   * stored.
-   */
-  add(batch: Batch): Promise<number | undefined>;
+  /** Returns the sequence number up to which batches are stored. */
+  add(batch: Batch): Promise<number>;
 }
 
 export interface MetricsFlush {
@@ -61,7 +58,7 @@ export function metricsFlush({ delivery, sink, clock, sleep }: FlushParts): Metr
     const batch = delivery.next(clock());
     if (batch === null) return;
     const stored = await sink().add(isLast ? { ...batch, canWait: false } : batch);
-    delivery.stored(stored ?? batch.sequence);
+    delivery.stored(stored);
   };
 
   const trySend = async (isLast: boolean) => {
