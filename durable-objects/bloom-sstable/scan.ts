@@ -5,8 +5,7 @@ import { Corrupt, lostWriteLocation } from "./corruption.ts";
 import type { Expiry } from "./expiry.ts";
 import type { SizeSettings } from "./size-settings.ts";
 import type { StoreState } from "./store-state.ts";
-import type { KeyRange } from "./table/byte-key.ts";
-import { byteKey } from "./table/byte-key.ts";
+import { byteKey, type KeyRange } from "./table/byte-key.ts";
 import { type KeyedEntry, Lost, withCopiedValue, withoutValue } from "./table/entry.ts";
 import type { MemoryAccount } from "./write/isolate-memory.ts";
 

@@ -7,8 +7,8 @@
  * a successor of C are either C's holders or C's members, and two of them have promised the successor. If two of C's
  * holders and two of its members respond, and none has a successor, then C is the latest configuration.
  */
-import type { Configuration } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import {
+  type Configuration,
   hasQuorum,
   parseConfiguration,
   QUORUM,

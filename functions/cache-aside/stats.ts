@@ -5,16 +5,7 @@ import type { Deps } from "../runtime/deps.ts";
 import { countPending } from "./outbox.ts";
 
 /** The events that the pattern counts in the metrics, under `METRICS_SUBJECT`. */
-export const CACHE_EVENTS = [
-  "hits",
-  "misses",
-  "stale",
-  "fills",
-  "coalesced",
-  "databaseQueries",
-] as const;
-
-export type CacheEvent = (typeof CACHE_EVENTS)[number];
+export type CacheEvent = "hits" | "misses" | "stale" | "fills" | "coalesced" | "databaseQueries";
 
 export const METRICS_SUBJECT = "cache-aside";
 

@@ -38,15 +38,11 @@ export interface RankingSlice {
 /** Length of an element's tiebreaker prefix: 16 digits and a colon. */
 const TIEBREAKER_LENGTH = 17;
 
-function getTiebreakerLength({ tie }: Pick<Board, "tie">): number {
-  return tie === "member" ? 0 : TIEBREAKER_LENGTH;
-}
-
 export function toEntries(
   { from, better, elements, storedScores, metadata }: RankingSlice,
   board: Pick<Board, "order" | "tie" | "rankMode">,
 ): RankingEntry[] {
-  const prefixLength = getTiebreakerLength(board);
+  const prefixLength = board.tie === "member" ? 0 : TIEBREAKER_LENGTH;
   let rank = better + 1;
   return elements.map((element, i) => {
     const storedScore = storedScores[i] ?? 0;

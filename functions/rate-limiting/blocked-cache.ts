@@ -15,8 +15,7 @@ import {
 } from "../../shared/kernel/bounded-cache.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
-import type { CheckResult, PolicyResult } from "./decision.ts";
-import { longestRetryAfterMs } from "./decision.ts";
+import { type CheckResult, longestRetryAfterMs, type PolicyResult } from "./decision.ts";
 import { isGcra, type Policy } from "./policy.ts";
 import type { LimitSpace } from "./redis/keys.ts";
 

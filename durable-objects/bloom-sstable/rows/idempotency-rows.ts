@@ -19,8 +19,7 @@ import { lacksChecksum } from "../migrations.ts";
 import type { IdempotencyRecord, RecordChanges } from "../write-types.ts";
 import { checksummedText, isIntact, parseChecksummedText } from "./checksummed-text.ts";
 import { MIRRORED_COLUMNS, MirroredRows } from "./mirrored-rows.ts";
-import type { Sql } from "./sql.ts";
-import { pagedRows } from "./sql.ts";
+import { pagedRows, type Sql } from "./sql.ts";
 
 /** How many batches with an Idempotency-Key are remembered. The oldest are deleted first. */
 const BATCHES_MAX = 1_000_000;

@@ -9,7 +9,6 @@ import { parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { abbreviationProblem } from "../../../shared/kernel/time-zone.ts";
 import { endpoint } from "../../http/endpoint.ts";
 import { invalid } from "../../http/problems/common-problems.ts";
-import type { ErrorReply } from "../../http/problems/problem.ts";
 import { empty, json } from "../../http/reply.ts";
 import type { Board } from "../board-config.ts";
 import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
@@ -27,7 +26,7 @@ import {
   readRanks,
   readTop,
 } from "../read-ranking.ts";
-import type { PeriodEnd, RankingNotFound } from "../resolve-ranking.ts";
+import type { PeriodEnd } from "../resolve-ranking.ts";
 import { validateMetadata } from "../submission.ts";
 import type { Window } from "../time-windows.ts";
 import { decodeCursor } from "./cursor.ts";
@@ -63,23 +62,21 @@ const rankingRoutes = [
       limit,
       cursor,
     });
-    if (page.kind === "stale_cursor") return reject("stale_cursor");
-    if (page.kind !== "page") return rejectRead(page);
+    if (page.kind !== "page") return reject(page.kind);
     return json({ ...toPageJson(page), cursor: page.cursor }, 200);
   }),
   endpoint("GET /boards/{board}/range", RANGE, async (call) => {
     const { from, to = from + RANGE_LENGTH_DEFAULT - 1, ...query } = call.query;
     const { board } = call.params;
     const page = await readRange(createContext(call), board, toRankingChoice(query), { from, to });
-    if (page.kind !== "page") return rejectRead(page);
+    if (page.kind !== "page") return reject(page.kind);
     return json(toPageJson(page), 200);
   }),
   endpoint("GET /boards/{board}/members/{member}", RANK, async (call) => {
     const { board, member } = call.params;
     const choice = toRankingChoice(call.query);
     const result = await readRank(createContext(call), board, choice, member);
-    if (result.kind === "no_such_member") return reject("no_such_member");
-    if (result.kind !== "rank") return rejectRead(result);
+    if (result.kind !== "rank") return reject(result.kind);
     const { rank, score, total } = result;
     return json({ rank, member, score, total, ...toEndsAtJson(result) }, 200);
   }),
@@ -90,15 +87,14 @@ const rankingRoutes = [
       member,
       radius,
     });
-    if (page.kind === "no_such_member") return reject("no_such_member");
-    if (page.kind !== "page") return rejectRead(page);
+    if (page.kind !== "page") return reject(page.kind);
     return json(toPageJson(page), 200);
   }),
   endpoint("POST /boards/{board}/members/ranks", RANKS, async (call) => {
     const { members } = call.body;
     const choice = toRankingChoice(call.query);
     const ranks = await readRanks(createContext(call), call.params.board, choice, members);
-    if (ranks.kind !== "ranks") return rejectRead(ranks);
+    if (ranks.kind !== "ranks") return reject(ranks.kind);
     return json({ entries: ranks.entries, ...toEndsAtJson(ranks) }, 200);
   }),
   endpoint("POST /boards/{board}/rank-among", RANK_AMONG, async (call) => {
@@ -110,7 +106,7 @@ const rankingRoutes = [
       choice,
       members,
     );
-    if (relativeRanking.kind !== "among") return rejectRead(relativeRanking);
+    if (relativeRanking.kind !== "among") return reject(relativeRanking.kind);
     const { entries, unknown } = relativeRanking;
     return json(
       { entries: entries.map(toEntryJson), unknown, ...toEndsAtJson(relativeRanking) },
@@ -197,10 +193,6 @@ function toBoardJson(board: string, stored: Board) {
     revision,
     createdAt,
   };
-}
-
-function rejectRead({ kind }: RankingNotFound): ErrorReply {
-  return reject(kind);
 }
 
 function toRankingChoice(query: {

@@ -21,8 +21,7 @@
 import { attemptRead } from "../../kernel/attempts.ts";
 import { maxBallot, newBallot } from "./ballot.ts";
 import { nextEpoch } from "./epoch.ts";
-import type { Node } from "./node-interface.ts";
-import { STRIPES } from "./node-interface.ts";
+import { type Node, STRIPES } from "./node-interface.ts";
 import type { Quorum } from "./query-voters.ts";
 import { read } from "./read.ts";
 
