@@ -1,8 +1,3 @@
-/**
- * @module
- * The interface of a Redis node, as the lock server uses it.
- */
-
 /** Timeout of a request to a nearby node. It is extended for a distant or slow one (`store-link.ts`). */
 export const NODE_TIMEOUT_MS = 300;
 /**

@@ -51,7 +51,6 @@ const BACKLOG_STEP_SIZE = 5;
  * a billed row to every write.
  */
 const CLEANUP_INTERVAL_MS = 1_000;
-/** Maximum number of leases cached in memory. */
 const LEASE_CACHE_SIZE = 2_000;
 /** Fencing tokens are reserved in blocks of this size, so that most leases need no extra write. */
 const FENCE_BLOCK_SIZE = 1_000;

@@ -10,7 +10,6 @@ import type {
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import type { Rows } from "./rows.ts";
 
-/** The context of one step. */
 export interface StepContext {
   readonly rows: Rows;
   /** The current time by the Durable Object's clock. */

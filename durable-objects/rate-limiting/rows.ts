@@ -6,7 +6,6 @@
  */
 import { readRows, type Sql } from "../sql.ts";
 
-/** The maximum number of rows that one sweep deletes. */
 export const SWEEP_ROWS_MAX = 5_000;
 
 const FOREVER = Number.MAX_SAFE_INTEGER;

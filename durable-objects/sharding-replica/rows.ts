@@ -119,7 +119,6 @@ const INITIAL_MOVE_STATE = {
   restarts: 0,
 } as const;
 
-/** Number of migrations that are retained. */
 const RETAINED_MIGRATIONS_MAX = 100;
 
 /** Alias for the ID of the newest migration. */

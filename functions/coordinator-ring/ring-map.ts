@@ -70,7 +70,6 @@ export class RingMapCache {
   /** When each node last failed to respond. */
   readonly #failedAtMs = new Map<string, number>();
 
-  /** Whether the coordinator has declared the node down. */
   isDeclaredDown(node: string): boolean {
     return this.#downNodes.has(node);
   }

@@ -1,7 +1,3 @@
-/**
- * @module
- * Converts a handler's reply to an HTTP response.
- */
 import type { Context } from "hono";
 import type { AppEnv } from "./app-env.ts";
 import { sendIfConnected } from "./client-disconnect.ts";

@@ -1,8 +1,3 @@
-/**
- * @module
- * Probes dependencies for reachability.
- */
-
 import type { SettingError } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
@@ -31,7 +26,6 @@ export interface DependencyState {
   readonly missingSetting?: string;
 }
 
-/** Timeout of one probe. */
 export const PROBE_TIMEOUT_MS = 1_000;
 
 /** Timeout of the Postgres probe, which allows a suspended database to wake. */

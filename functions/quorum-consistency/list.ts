@@ -1,7 +1,3 @@
-/**
- * @module
- * One page of a tenant's keys with their values.
- */
 import { listNames, type NamesPage } from "../../shared/protocols/quorum-consistency/list.ts";
 import type { Quorum } from "../../shared/protocols/quorum-consistency/query-voters.ts";
 import { type FoundValue, readMany } from "../../shared/protocols/quorum-consistency/read-many.ts";

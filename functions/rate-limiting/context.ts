@@ -28,7 +28,6 @@ export interface LimiterContext {
   readonly policies: BoundedCache<Policy>;
   /** The same policies with a longer TTL. Their `onError` applies while the store is unavailable. */
   readonly lastKnown: BoundedCache<Policy>;
-  /** Cached rejections. */
   readonly blocked: BoundedCache<CachedRejection>;
   /** How long a check waits for the store. By default, the timeout adapts to the round-trip time. */
   readonly timeoutMs?: number | undefined;

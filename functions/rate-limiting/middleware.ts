@@ -1,8 +1,3 @@
-/**
- * @module
- * The rate limiter as a middleware for any Hono app.
- */
-
 import type { Context, Env, MiddlewareHandler } from "hono";
 import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";

@@ -1,8 +1,3 @@
-/**
- * @module
- * Generates random ids and request ids.
- */
-
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 const ID_CHARACTERS = 22;
 

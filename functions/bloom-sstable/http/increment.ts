@@ -1,7 +1,3 @@
-/**
- * @module
- * Increments a counter with one call to the store's Durable Object.
- */
 import type * as z from "zod";
 import {
   decodeCounter,

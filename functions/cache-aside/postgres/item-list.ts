@@ -1,7 +1,3 @@
-/**
- * @module
- * Lists items by id, page by page.
- */
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { PostgresPort, PostgresRow } from "../../../shared/postgres/port.ts";
 

@@ -1,7 +1,3 @@
-/**
- * @module
- * The HTTP routes that read several keys at once, or list them.
- */
 import type * as z from "zod";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";

@@ -1,8 +1,3 @@
-/**
- * @module
- * Error responses specific to coordinator-ring.
- */
-
 import type { Rejection } from "../../../durable-objects/coordinator-ring/membership-changes.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RingFault } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";

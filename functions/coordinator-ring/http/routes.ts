@@ -1,8 +1,3 @@
-/**
- * @module
- * The HTTP routes of the ring.
- */
-
 import type {
   Rejection,
   StartResult,

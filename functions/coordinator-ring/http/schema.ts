@@ -1,8 +1,3 @@
-/**
- * @module
- * The endpoints of the ring: what each one accepts and returns.
- */
-
 import * as z from "zod";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { manyKeysSpecs } from "../../http/key-value/mget-and-list-schema.ts";

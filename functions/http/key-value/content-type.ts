@@ -1,7 +1,3 @@
-/**
- * @module
- * The content type that a PUT stores with its value.
- */
 import { LIMITS } from "../../../shared/limits.ts";
 import type { Call } from "../endpoint.ts";
 import { badHeader } from "../problems/common-problems.ts";

@@ -28,7 +28,6 @@ const SCAN_PAGE_ITEMS = 100;
 /** The fraction of the remaining time that is reserved for the last scan and the response. */
 const RESERVED_FRACTION = 1 / 4;
 
-/** The result of one scan. */
 export interface ScanResult<Item, Cursor> {
   readonly items: readonly Item[];
   /** The cursor for the next scan, or null at the end of the list. */

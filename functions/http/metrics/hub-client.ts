@@ -1,7 +1,3 @@
-/**
- * @module
- * Reads the totals of the metrics hub.
- */
 import { after } from "../../../shared/kernel/time.ts";
 import type { Totals } from "../../../shared/protocols/metrics/totals.ts";
 import type { Stores } from "../../runtime/deps.ts";
@@ -10,7 +6,6 @@ import type { Isolate } from "../../runtime/isolate-state.ts";
 import { NotConfigured } from "../problems/not-configured.ts";
 import { HUB_NOT_BOUND_MESSAGE } from "./hub-binding.ts";
 
-/** Timeout of one call to the hub. */
 const HUB_TIMEOUT_MS = 1_000;
 
 /**

@@ -1,7 +1,3 @@
-/**
- * @module
- * Declares the leaderboard's endpoints: what each accepts and returns.
- */
 import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { SCAN_PAGE_DESCRIPTION } from "../../http/key-value/skip-empty-pages.ts";

@@ -4,7 +4,6 @@ import { type Board, type BoardDefinition, encodeDefinition } from "../board-con
 import { BOARD_CACHE, type LeaderboardContext } from "../context.ts";
 import { BoardBody } from "./schema.ts";
 
-/** Builds the leaderboard context for a request. */
 export function createContext(
   call: Pick<Call, "deps" | "principal" | "definition">,
 ): LeaderboardContext {

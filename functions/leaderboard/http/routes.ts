@@ -51,7 +51,6 @@ import { createContext, toDefinition } from "./request-context.ts";
 import { RANGE_LENGTH_DEFAULT } from "./schema.ts";
 import { rejectInvalid, scoreRoutes } from "./score-routes.ts";
 
-/** The routes that read a ranking. */
 const rankingRoutes = [
   endpoint("GET /boards/{board}/top", TOP, async (call) => {
     const { limit, cursor: cursorText, ...query } = call.query;

@@ -1,7 +1,3 @@
-/**
- * @module
- * Request and response schemas for the endpoints in `endpoints.ts`.
- */
 import * as z from "zod";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import {

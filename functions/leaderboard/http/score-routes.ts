@@ -1,7 +1,3 @@
-/**
- * @module
- * The routes that write scores.
- */
 import { assert } from "../../../shared/kernel/assert.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { idempotencyMismatch, invalid } from "../../http/problems/common-problems.ts";

@@ -1,7 +1,3 @@
-/**
- * @module
- * Typed wrappers for the scripts that manage a board and its members.
- */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import { expired, integer, list, text } from "../../../shared/redis/reply.ts";

@@ -6,7 +6,6 @@ export type BoardSpace = Pick<KeySpace, "instance" | "tenant">;
 /** The id of the all-time ranking. The ranking of a window has the id of its period. */
 export const ALL_TIME = "all";
 
-/** Every key of one board. */
 export interface BoardKeys {
   /** String: the board's configuration (see `board-config.ts`). */
   readonly board: string;

@@ -1,7 +1,3 @@
-/**
- * @module
- * The scripts that read a ranking, with their types.
- */
 import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";

@@ -1,7 +1,3 @@
-/**
- * @module
- * The HTTP routes that read several keys at once, or list them.
- */
 import {
   type FoundValue,
   type ReadManyOutcome,

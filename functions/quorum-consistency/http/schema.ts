@@ -1,8 +1,3 @@
-/**
- * @module
- * The request and response schemas of each endpoint.
- */
-
 import * as z from "zod";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { manyKeysSpecs } from "../../http/key-value/mget-and-list-schema.ts";

@@ -1,7 +1,3 @@
-/**
- * @module
- * The store and the caches for one call of an endpoint.
- */
 import { after } from "../../../shared/kernel/time.ts";
 import type { Call } from "../../http/endpoint.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";

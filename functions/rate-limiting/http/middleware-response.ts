@@ -34,7 +34,6 @@ export function addHeaders(c: Context, headers: Readonly<Record<string, string>>
   }
 }
 
-/** The `rate_limited` problem. */
 export const RATE_LIMITED = {
   // @error rate_limited: The caller has exceeded a rate limit. Retry after the number of seconds in the `Retry-After`
   //   header.

@@ -1,7 +1,3 @@
-/**
- * @module
- * The schemas of requests and responses. `endpoints.ts` assigns them to endpoints.
- */
 import * as z from "zod";
 import type { ScanPosition } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { isScanCursor } from "../../../shared/redis/scan.ts";

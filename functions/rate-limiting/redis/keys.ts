@@ -6,7 +6,6 @@ export interface LimitSpace extends Pick<KeySpace, "instance" | "tenant"> {
   readonly isInline?: boolean | undefined;
 }
 
-/** The Redis keys of one tenant. */
 export interface LimitKeys {
   /** hash: maps each policy name to its stored text, see policy.ts. */
   readonly policies: string;

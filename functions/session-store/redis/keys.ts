@@ -10,7 +10,6 @@ export interface SessionName {
   readonly publicId: string;
 }
 
-/** The keys of one session. */
 export interface SessionKeys {
   /** Hash: the session (`record.ts`). */
   readonly session: string;

@@ -1,8 +1,3 @@
-/**
- * @module
- * The endpoints of the pattern as data: what each accepts and returns.
- */
-
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { ListReply, MgetBody, MgetReply } from "../../http/key-value/mget-and-list-schema.ts";
 import { msetSpec } from "../../http/key-value/mset-schema.ts";

@@ -1,8 +1,3 @@
-/**
- * @module
- * The HTTP routes for single keys and batches of keys.
- */
-
 import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type Call, endpoint, withErrorHandler } from "../../http/endpoint.ts";
 import { describeKeyFailure, fitIntoResponse } from "../../http/key-value/mget-and-list-schema.ts";

@@ -1,7 +1,3 @@
-/**
- * @module
- * The request and response bodies of the sharded store.
- */
 import * as z from "zod";
 import { ListQuery } from "../../http/key-value/mget-and-list-schema.ts";
 import { Key } from "../../http/key-value/schema.ts";

@@ -1,7 +1,3 @@
-/**
- * @module
- * The HTTP routes for inspecting and managing the shards.
- */
 import type { Overview } from "../../../durable-objects/sharding-replica/directory.ts";
 import { locateSlot } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";

@@ -1,7 +1,3 @@
-/**
- * @module
- * Runs the same work only once per tick (`tick.ts`).
- */
 import { collectInTick } from "./tick.ts";
 
 interface Caller<Result> {

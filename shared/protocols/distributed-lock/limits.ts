@@ -1,8 +1,3 @@
-/**
- * @module
- * The limits of one lock space.
- */
-
 /** The longest lease without a heartbeat. */
 export const TTL_MS_MAX = 300_000;
 

@@ -1,7 +1,3 @@
-/**
- * @module
- * Decodes the replies of the scripts in this folder.
- */
 import type { Expired } from "../../../kernel/attempts.ts";
 import type { RedisReply } from "../../../redis/port.ts";
 import { expired, integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
