@@ -30,7 +30,7 @@ const FAILURE_RATE_THRESHOLD = 0.01;
 const OWN_FAILURE_RATE_THRESHOLD = 0.5;
 const OWN_SUFFIX = " own";
 /** An alert ends this long after its last failure, so a health check that runs every minute cannot miss it. */
-const ALERT_DURATION_MS = 2 * 60_000;
+export const ALERT_DURATION_MS = 2 * 60_000;
 /** Failures that are further apart than this are treated as unrelated. */
 const STREAK_TTL_MS = 5 * 60_000;
 

@@ -35,6 +35,7 @@ import {
 import { addFailures, listFailing, type Streaks } from "./failing-operations.ts";
 import {
   applySignal,
+  listBlocking,
   listPauseGauges,
   listPossiblyStalled,
   listStalled,
@@ -163,6 +164,7 @@ export class HealthState {
     return {
       failing: withStalledOutboxes(listFailing(state.streaks, nowMs), state.stalledLanes, nowMs),
       stopped,
+      blocking: listBlocking(state.groups, nowMs),
       isEmptied,
       gauges: showsGauges ? [...state.gauges.values(), listPauseGauges(state.groups)].flat() : [],
       marker: marker === null ? null : this.#assignMarkerCheck(marker, isEmptied, nowMs),

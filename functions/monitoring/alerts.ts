@@ -23,7 +23,7 @@ export interface Alert {
 
 /** The hub's view of the deployment, updated by the probes that were due. */
 export interface Findings
-  extends Pick<HealthSnapshot, "failing" | "stopped" | "isEmptied" | "unwatched" | "isBehind"> {
+  extends Omit<HealthSnapshot, "gauges" | "marker" | "survey" | "deadLetters"> {
   readonly withDeadLetters: readonly WatchedGroup[];
 }
 
@@ -41,6 +41,9 @@ const CONFIRM_AFTER_MS = 30_000;
 // @alert consumer_stopped: Jobs wait, because nobody polls their group | Send a message to [wake a handler or
 //   webhook](docs/recovery.md#wake-consumers-after-a-restore). Restart any other consumer. If it is obsolete, run `kv
 //   DELETE /line-streams/topics/TOPIC/groups/GROUP`
+// @alert backlog_full: Sends fail, because a paused group has filled its topic | Resume it with `kv PUT
+//   /line-streams/topics/TOPIC/groups/GROUP/paused -d '{"paused":false}'`, or [raise
+//   `maxLength`](docs/guides/queues.md#set-a-retention)
 // @alert dead_letters: A job has failed for good | Read `lastError` with `kv GET
 //   /line-streams/topics/TOPIC/groups/GROUP/dead-letters`, and fix the cause. Then
 //   [redrive](docs/guides/failed-messages.md#redrive-dead-letters) up to 1,000 with `kv POST
@@ -78,6 +81,12 @@ export function evaluateAlerts(
       cause: "consumer_stopped",
       detail:
         "A consumer group has a backlog, but its consumers have stopped polling. Find the group in /metrics. To wake a handler or webhook, send a message to its topic through the Worker that declares it. Restart any other consumer.",
+      labels: { ...toLabels(of, "topic"), group },
+    })),
+    ...(findings?.blocking ?? []).map(({ of, group }) => ({
+      cause: "backlog_full",
+      detail:
+        "Sends to a topic fail, because a paused consumer group has filled it. Find the group in /metrics, and resume it.",
       labels: { ...toLabels(of, "topic"), group },
     })),
     ...withDeadLetters.map(({ of, group }) => ({

@@ -113,7 +113,7 @@ export const reject = defineProblems({
     outcome: "not_applied",
   },
   // @error backlog_full: A partition has reached `maxLength`, and a group has not acknowledged its oldest messages.
-  //   Retry when the consumers have caught up, raise `maxLength`, or delete the group if it is gone for good.
+  //   Resume it if it is paused, retry when it has caught up, raise `maxLength`, or delete it if it is gone for good.
   backlog_full: {
     status: 429,
     title: "Backlog full",
@@ -186,7 +186,7 @@ export function fullBacklog(topic: string, groups: readonly string[]): ProblemDe
   if (groups.length === 0) return {};
   const names = groups.map((group) => `the group "${group}"`).join(" and ");
   return {
-    detail: `A partition has reached the topic's maxLength, and its oldest message has yet to be acknowledged by ${names}. Nothing was appended. Try again when the consumers have caught up, or raise maxLength. If a group is gone for good, delete it, which loses its messages: DELETE /line-streams/topics/${topic}/groups/{group}.`,
+    detail: `A partition has reached the topic's maxLength, and its oldest message has yet to be acknowledged by ${names}. Nothing was appended. If a group is paused, resume it. Try again when the consumers have caught up, or raise maxLength. If a group is gone for good, delete it, which loses its messages: DELETE /line-streams/topics/${topic}/groups/{group}.`,
   };
 }
 

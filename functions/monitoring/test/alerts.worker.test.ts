@@ -300,6 +300,51 @@ describe("the alert", () => {
     expect(await alarms()).toEqual(QUIET);
   });
 
+  it.for(["resume", "two minutes"])(
+    "names a paused group once it makes a send fail, until %s",
+    async (end, { expect }) => {
+      const { send, alarms, ready, works } = isolateOf(`paused-${end.length}`);
+      const topic = "/line-streams/topics/orders";
+      const produce = () => send("POST", `${topic}/messages`, { payload: 1 });
+      const setPaused = async (paused: boolean) =>
+        expect((await send("PUT", `${MAILS}/paused`, { paused })).json()).toEqual({ paused });
+      const settledAlarms = () => Promise.all(works).then(alarms);
+      await send("PUT", topic, { partitions: 1, maxLength: 1 });
+      await send("PUT", MAILS, GROUP);
+      await setPaused(true);
+      await produce();
+      expect(await settledAlarms()).toEqual(QUIET);
+      expect((await produce()).json()).toMatchObject({
+        code: "backlog_full",
+        detail: expect.stringMatching(/"mails".*resume/),
+      });
+      await send("POST", `${MAILS}/poll`, { consumer: "ann", max: 1, waitMs: 0 });
+      expect(await settledAlarms()).toEqual([
+        'edge_kv_alarm{cause="backlog_full",tenant="test",topic="orders",group="mails"} 1',
+      ]);
+      const readiness = await ready();
+      expect(readiness.alarms).toMatchObject([{ cause: "backlog_full" }]);
+      expect(JSON.stringify(readiness)).not.toMatch(/orders|mails|tenant/);
+      if (end === "resume") await setPaused(false);
+      else aheadMs += 120_000;
+      expect(await settledAlarms()).toEqual(QUIET);
+    },
+  );
+
+  it("does not fire for a group that is only too slow for maxLength", async ({ expect }) => {
+    const { send, alarms, works } = isolateOf("slow");
+    const topic = "/line-streams/topics/orders";
+    await send("PUT", topic, { partitions: 1, maxLength: 1 });
+    await send("PUT", MAILS, GROUP);
+    await send("POST", `${topic}/messages`, { payload: 1 });
+    await send("POST", `${MAILS}/poll`, { consumer: "ann", max: 1, waitMs: 0 });
+    await send("PUT", `${topic}/groups/later`, { ...GROUP, from: "latest" });
+    expect((await send("PUT", `${topic}/groups/later/paused`, { paused: true })).status).toBe(200);
+    const { status } = await send("POST", `${topic}/messages`, { payload: 2 });
+    await Promise.all(works);
+    expect([status, await alarms()]).toEqual([429, QUIET]);
+  });
+
   it("says in the log and in notPromised that it cannot watch a group", async ({ expect }) => {
     const warn = spyOnLog("warn");
     const { send, ready } = isolateOf("crowded");
