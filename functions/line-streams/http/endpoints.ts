@@ -50,7 +50,8 @@ export const PUT_TOPIC = {
   example: { partitions: 4, retentionMs: 604_800_000 },
   replies: {
     200: {
-      description: "The topic already existed, and now has these limits",
+      description:
+        "The topic already existed, and now has these limits. Revision 1 without limits keeps the stored ones",
       schema: TopicResponse,
     },
     201: { description: "The topic was created", schema: TopicResponse },

@@ -66,6 +66,10 @@ local is_newer = is_own or mode == 'release' or requested_revision > tonumber(de
 local result = 'unchanged'
 if config then
   local head, old_partitions, old_limits = string.match(config, '^(1 %S+ %S+) (%S+) (.*)$')
+  -- Removing limits takes a higher revision, so a first one without limits leaves them, their revision and their owner.
+  if requested_revision == 1 and limits == '- -' and old_limits ~= limits then
+    limits, is_newer, was_owned = old_limits, false, false
+  end
   if mode == 'keep' or not is_newer and requested_revision > 0 and requested_revision < tonumber(defined_revision) then
     result = 'unchanged'
   elseif old_partitions ~= partitions and (mode ~= 'limits' or old_limits ~= limits) then

@@ -210,6 +210,20 @@ describe("a limit that is removed from the code", () => {
     expect(await storedWith(consumed, {})).toMatchObject(limits);
   });
 
+  it.for([{}, { revision: 2 }])(
+    "is not affected by a sender that names only partitions (%j)",
+    async (revision, { expect }) => {
+      const consumed = createConsumedTopic();
+      const limits = { retentionMs: HOUR_MS, ...revision };
+      await storedWith(consumed, limits);
+      const sender = patterns(inOtherIsolate(env), { tenant: "test" });
+      await sender.topic(consumed.name, { partitions: 4 }).send(1);
+      expect(warningsOf(consumed)).toEqual([]);
+      expect((await call("GET", consumed.name)).body.retentionMs).toBe(HOUR_MS);
+      expect((await storedWith(consumed, {})).isRetentionDefault).toBe(true);
+    },
+  );
+
   it("leaves a topic from before format 22 without one, unless it was a day", async ({
     expect,
   }) => {
