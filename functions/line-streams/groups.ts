@@ -14,6 +14,7 @@ import {
   type StoredGroup,
   storedGroup,
 } from "../../shared/protocols/line-streams/group-config.ts";
+import { CONSUMER_NAME } from "../../shared/protocols/line-streams/push-consumers.ts";
 import { listPartitions, type Topic } from "../../shared/protocols/line-streams/topic-config.ts";
 import { cacheConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
@@ -109,7 +110,7 @@ export async function putGroup(
             sinceMs,
             mode,
             Number(mayEndEarly),
-            predecessor,
+            `${predecessor} ${CONSUMER_NAME}`,
           ],
           { timeoutMs: attempt.timeoutMs },
         ),

@@ -113,9 +113,7 @@ export class DeclaredGroup {
   async #storeDefinition(): Promise<Group | null> {
     const { topic, group: name } = this.#group;
     const { revision } = this.#declared;
-    const options = getTopicOptions(this.#declared);
-    if (options && !(await defineTopic(this.#host.createContext(), topic, options))) return null;
-    if (!this.#host.hasDeclaredLimits) await releaseLimits(this.#host.createContext(), topic);
+    if (!(await defineTopic(this.#host, topic, getTopicOptions(this.#declared)))) return null;
     const predecessor = await this.#findPredecessor();
     const putResult = await putGroup(
       this.#host.createContext(),
@@ -183,16 +181,17 @@ export class DeclaredGroup {
  * topic does not exist and the tenant has reached its topic limit.
  */
 async function defineTopic(
-  context: StreamsContext,
+  host: DefinitionHost,
   name: string,
-  { partitions, maxLength, retentionMs, revision }: TopicOptions,
+  { partitions, maxLength, retentionMs, revision }: Partial<TopicOptions> = {},
 ): Promise<boolean> {
+  const context = host.createContext();
   const limits = { maxLength: maxLength ?? null, retentionMs: retentionMs ?? null };
-  // Limits may be set elsewhere, so `partitions` alone leaves them as they are.
+  // Limits may be set elsewhere, so only those that a push consumer used to declare are removed.
   let putResult = hasLimits(limits)
     ? await putTopic(context, name, { ...limits, partitions }, revision, "own")
-    : await ensureTopic(context, name);
-  if (putResult.kind === "differs")
+    : await (host.hasDeclaredLimits ? ensureTopic : releaseLimits)(context, name);
+  if (putResult.kind === "differs" && hasLimits(limits))
     putResult = await putTopic(context, name, limits, revision, "own");
   if (putResult.kind === "too_many_topics") return false;
   if (partitions !== undefined && partitions !== putResult.topic.partitions)

@@ -44,7 +44,7 @@ export const runPutGroup = defineScript<
     sinceMs: number,
     mode: PutGroupMode,
     mayEndEarly: number,
-    predecessor: string,
+    predecessorAndHeir: string,
   ],
   | {
       readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";

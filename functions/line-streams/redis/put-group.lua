@@ -6,8 +6,8 @@
 -- KEYS[3]    group (hash): the group's config and consumers
 -- KEYS[4]    delayed (sorted set): ids of the delayed messages, by due time
 -- KEYS[5]    messages (hash): the delayed messages by id, see delayed/append-due.lua
--- KEYS[6..]  the partitions' streams, then their marks. With ARGV[11] or ARGV[14], `due` and `held` of each partition
---            follow. With ARGV[14], so do those of that group, and its hash
+-- KEYS[6..]  the partitions' streams, then their marks. With ARGV[11] or a group in ARGV[14], `due` and `held` of each
+--            partition follow. With that group, so do its own, and its hash
 -- ARGV[1]    topic config as cached by the Worker
 -- ARGV[2]    group name
 -- ARGV[3]    revision, chosen by the caller
@@ -24,7 +24,7 @@
 --            replace the stored ones, apart from the start position
 -- ARGV[13]   '1' if the call may end before it creates the group, when the budget does not cover the delayed messages
 --            that are due
--- ARGV[14]   the group whose position, pending messages and pause a new group takes over, or ''
+-- ARGV[14]   `<group or ''> <consumer>`: a new group inherits its position and pause, and the consumer its messages
 --
 -- Returns { 'created' | 'changed' | 'unchanged' | 'differs' | 'same_revision', revision of its definition or 0,
 --   config }, { 'too_many' } or { 'cut_short' }; or, without any change, { 'stale', topic } or
@@ -35,7 +35,7 @@
 -- Needs from budget.lua: has_budget
 -- Needs from append-due.lua: append_due
 -- Needs from group-lists.lua: update_group_lists
--- Needs from inherit.lua: HEIR, inherit
+-- Needs from inherit.lua: inherit
 
 local operation_key = KEYS[1]
 local topic_key = KEYS[2]
@@ -57,7 +57,7 @@ local restored_at_ms = tonumber(ARGV[11])
 local keeps_existing = ARGV[12] == 'keep'
 local is_own = ARGV[12] == 'own'
 local may_end_early = ARGV[13] == '1'
-local predecessor = ARGV[14]
+local predecessor, heir = string.match(ARGV[14], '^(%S*) (%S+)$')
 local last_stream = 5 + partitions
 local last_mark = last_stream + partitions
 
@@ -70,11 +70,11 @@ local function inherit_all(fields, now)
     count = count
       + inherit(
         { name = predecessor, stream_key = KEYS[i], due_key = KEYS[old_at], held_key = KEYS[old_at + 1] },
-        { name = group_name, stream_key = KEYS[i], due_key = KEYS[new_at], held_key = KEYS[new_at + 1] }
+        { name = group_name, heir = heir, stream_key = KEYS[i], due_key = KEYS[new_at], held_key = KEYS[new_at + 1] }
       )
   end
   local paused_at_ms = redis.call('HGET', KEYS[#KEYS], 'paused')
-  local inherited = { 'c ' .. HEIR, count, 's ' .. HEIR, string.format('%.0f', now), 'consumers', 1 }
+  local inherited = { 'c ' .. heir, count, 's ' .. heir, string.format('%.0f', now), 'consumers', 1 }
   if paused_at_ms then
     inherited[7], inherited[8] = 'paused', paused_at_ms
   end

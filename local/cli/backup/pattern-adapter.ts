@@ -225,16 +225,21 @@ export const hasNewerRevision = (stored: HasRevision | null, line: HasRevision):
   (stored?.definitionRevision ?? 0) > (line.definitionRevision ?? 1);
 
 /**
- * Writes a policy or a group, and returns the reason for a rejection or null. The first call omits the revision, so
- * that it always replaces the stored definition. The second call increases the stored revision.
+ * Writes a policy, topic or group, and returns the last response. A call without the revision always replaces the stored
+ * definition, and the next one increases the stored revision. An operator's change is repeated as one, so that the app's
+ * own definition neither conflicts with it nor undoes it.
  */
-export async function putDefinition(
-  revision: number | undefined,
-  put: (query: { readonly revision?: number }) => Promise<ServiceResult>,
-): Promise<string | null> {
-  const rejection = getRejection((await put({})).error);
-  if (rejection !== null || revision === undefined) return rejection;
-  return getRejection((await put({ revision })).error);
+export async function putDefinition<Result extends ServiceResult>(
+  { definitionRevision: revision = 0, declared }: HasRevision & { declared?: object | undefined },
+  stored: HasRevision | null,
+  settings: object,
+  put: (settings: object, query: { readonly revision?: number }) => Promise<Result>,
+): Promise<Result> {
+  // The declared limits could delete messages, so they are only stored where the revision is missing.
+  if (revision <= ((declared && stored?.definitionRevision) ?? 0)) return await put(settings, {});
+  let result = await put(declared ?? settings, {});
+  if (!result.error) result = await put(declared ?? settings, { revision });
+  return result.error || !declared ? result : await put(settings, {});
 }
 
 const WRITE_CONCURRENCY = 16;

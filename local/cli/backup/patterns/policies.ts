@@ -11,6 +11,7 @@ import {
   type AdapterOptions,
   describeConflict,
   EntryRejectedError,
+  getRejection,
   getStored,
   hasNewerRevision,
   type PatternAdapter,
@@ -111,18 +112,17 @@ export function createPoliciesAdapter(
             adapterOptions.onKept?.(1);
             return null;
           }
-          const { policy, definitionRevision: revision, declared, ...definition } = line;
-          const put = (settings: object) => (query: { readonly revision?: number }) =>
-            putInSameZone(settings as Body, { isBackup }, (body) =>
+          const { policy, definitionRevision: _, declared: __, ...definition } = line;
+          const { error } = await putDefinition(line, null, definition, (settings, query) =>
+            putInSameZone({ ...definition, ...settings } as Body, { isBackup }, (body) =>
               client.request("PUT /rate-limiting/policies/{policy}", {
                 path: { policy },
                 body,
                 query,
               }),
-            );
-          const rejection = await putDefinition(revision, put({ ...definition, ...declared }));
-          // An operator's change is repeated as one, or the app's own definition would conflict with it.
-          return rejection ?? (declared ? await putDefinition(undefined, put(definition)) : null);
+            ),
+          );
+          return getRejection(error);
         },
       );
       return 0;

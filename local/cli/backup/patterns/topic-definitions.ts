@@ -14,6 +14,7 @@
 import * as z from "zod";
 import type { Operations } from "../../../../shared/client/index.ts";
 import { LENGTH_MAX } from "../../../../shared/protocols/line-streams/limits.ts";
+import { hasLimits } from "../../../../shared/protocols/line-streams/topic-config.ts";
 import {
   type AdapterOptions,
   describeConflict,
@@ -135,20 +136,6 @@ const toLimits = (stored: { maxLength: number | null; retentionMs: number | null
   retentionMs: stored.retentionMs ?? undefined,
 });
 
-/** Repeats an operator's change as one, so that the app's own definition neither conflicts with it nor undoes it. */
-async function putOverridden(
-  { definitionRevision: revision, declared }: DefinitionLine,
-  stored: { readonly definitionRevision?: number } | null,
-  settings: object,
-  put: (settings: object) => Parameters<typeof putDefinition>[1],
-): Promise<string | null> {
-  if (declared === undefined) return await putDefinition(revision, put(settings));
-  // The declared limits could delete messages, so they are only stored where the revision is missing.
-  const lacksRevision = (stored?.definitionRevision ?? 0) < (revision ?? 0);
-  const rejection = lacksRevision ? await putDefinition(revision, put(declared)) : null;
-  return rejection ?? (await putDefinition(undefined, put(settings)));
-}
-
 /** Summarizes the backlog, such as `2 waiting, 1 delayed`. Empty if the groups have processed all messages. */
 function describeBacklog({ length, delayed, groups }: Stats): string {
   const backlogs = groups.map(({ lag, pending }) => lag + pending);
@@ -190,26 +177,22 @@ async function putTopic(
     );
   }
   const partitions = stored?.partitions ?? wanted.partitions;
-  const hasLimits = (limits: TopicBody | NonNullable<typeof stored>) =>
-    Boolean(limits.maxLength || limits.retentionMs);
-  const retainsAll = !line.isRetentionDefault && !hasLimits(wanted);
-  let isLimited = stored !== null && hasLimits(stored);
-  const put = (limits: object) => async (query: { readonly revision?: number }) => {
-    const result = await client.request("PUT /line-streams/topics/{topic}", {
+  const retainsAll = !line.isRetentionDefault && !wanted.maxLength && !wanted.retentionMs;
+  const put = (limits: object, query: { readonly revision?: number }) =>
+    client.request("PUT /line-streams/topics/{topic}", {
       path,
       body: { ...limits, partitions },
       query: { ...query, ...(retainsAll && { retainAll: "true" }) },
     });
+  if (!retainsAll || stored === null || !hasLimits(stored)) {
+    const { data, error } = await putDefinition(line, stored, wanted, put);
     // A send may have created the topic since it was read.
-    isLimited ||= result.data?.isRetentionDefault === true;
-    return result;
-  };
-  if (!retainsAll || !isLimited) {
-    const rejection = await putOverridden(line, stored, wanted, put);
-    if (rejection !== null || !retainsAll || !isLimited) return rejection;
+    if (!retainsAll || !data?.isRetentionDefault) return getRejection(error);
   }
   // Once a send has recreated the topic, only a `maxLength` turns off its default retention.
-  return await putOverridden({ declared: {}, ...line }, stored, { maxLength: LENGTH_MAX }, put);
+  const unlimited = { maxLength: LENGTH_MAX };
+  const { error } = await putDefinition({ declared: {}, ...line }, stored, unlimited, put);
+  return getRejection(error);
 }
 
 const loadGroup = async (
@@ -255,21 +238,17 @@ async function putGroup(
   const mayBeExportedGroup = stored !== null && conflict === null;
   const createdAt =
     body.from === "latest" ? (line.createdAt ?? (mayBeExportedGroup ? null : 1)) : null;
-  const rejection = await putOverridden(
-    wanted,
-    stored,
-    body,
-    (settings) => (query) =>
-      client.request("PUT /line-streams/topics/{topic}/groups/{group}", {
-        path: { topic, group },
-        body: toBody(settings),
-        query: { ...query, ...(createdAt !== null && { createdAt }) },
-      }),
+  const { error } = await putDefinition(wanted, stored, body, (settings, query) =>
+    client.request("PUT /line-streams/topics/{topic}/groups/{group}", {
+      path: { topic, group },
+      body: toBody(settings),
+      query: { ...query, ...(createdAt !== null && { createdAt }) },
+    }),
   );
   if (stored !== null && createdAt !== null && stored.createdAt > createdAt) {
     log?.(
       `The group ${topic}/${group} was recreated after the backup. It receives the messages that it missed, and later ones are redelivered.`,
     );
   }
-  return rejection;
+  return getRejection(error);
 }
