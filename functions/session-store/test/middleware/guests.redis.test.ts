@@ -52,6 +52,13 @@ describe("a guest behind nested middleware", () => {
     expect([(await post(app, await signedIn(GUEST))).status, seen]).toEqual([401, ["visitor"]]);
   });
 
+  it("is told why a required check rejects her valid cookie", async ({ expect }) => {
+    const { signedIn, post } = openShop(inject("redis"));
+    const app = new Hono().all("*", session(), route(who));
+    expect((await post(app, await signedIn(GUEST))).text).toContain("`guests: true`");
+    expect((await post(app)).text).toContain("Sign in again");
+  });
+
   it("reaches an inner check that asks for her", async ({ expect }) => {
     const { signedIn, post } = openShop(inject("redis"));
     const app = new Hono().use(optional()).all("*", session(GUESTS), route(who));
