@@ -44,6 +44,6 @@ export function sameRevision(
   errors: readonly FieldError[],
 ): ProblemDetails {
   const fields = errors.map(({ at }) => at.replace("body.", "")).join(", ");
-  const detail = `The ${resource} is stored with revision ${definitionRevision}, but differs in ${fields}. Nothing was changed. To apply these settings, set \`revision: ${definitionRevision + 1}\`.`;
+  const detail = `The ${resource} is stored with revision ${definitionRevision}, but differs in ${fields}. Nothing was changed. To replace the stored settings, set \`revision: ${definitionRevision + 1}\`. To keep them, as after an operator's change, copy them from \`errors\` into your code.`;
   return { detail, errors };
 }

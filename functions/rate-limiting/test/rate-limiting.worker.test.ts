@@ -86,7 +86,7 @@ describe("policies over HTTP", () => {
         code: "same_revision",
         retryable: false,
         outcome: "not_applied",
-        detail: `The policy "${policy}" is stored with revision 2, but differs in limit, onError. Nothing was changed. To apply these settings, set \`revision: 3\`.`,
+        detail: `The policy "${policy}" is stored with revision 2, but differs in limit, onError. Nothing was changed. To replace the stored settings, set \`revision: 3\`. To keep them, as after an operator's change, copy them from \`errors\` into your code.`,
       },
     });
     expect(await put(0)).toMatchObject({ status: 400, body: { code: "bad_query" } });
