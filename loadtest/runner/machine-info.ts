@@ -4,11 +4,12 @@
  */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { cpus, release, totalmem, type } from "node:os";
 import { basename, join } from "node:path";
 import { performance } from "node:perf_hooks";
+import { setTimeout as sleep } from "node:timers/promises";
 import { IS_PACKAGE, MODULES_DIR, ROOT } from "../../local/command-support/install-location.ts";
+import { tryReadJson, tryReadText } from "../../local/command-support/state-file.ts";
 import { userMiniflare } from "../../local/stack/dependencies/on-demand-dependencies.ts";
 import { redisProgram } from "../../local/stack/dependencies/redis-server.ts";
 import { hash32 } from "../protocol/random.ts";
@@ -78,7 +79,7 @@ function calibrate(): number {
 
 async function measureCpuUtilization(): Promise<number | null> {
   const before = cpuTicks(null);
-  await new Promise((resolve) => setTimeout(resolve, BUSY_WINDOW_MS));
+  await sleep(BUSY_WINDOW_MS);
   const busy = cpuUtilization(before, cpuTicks(null));
   return busy === null ? null : Math.round(busy * 1_000) / 1_000;
 }
@@ -89,24 +90,13 @@ const versionEntry = (name: string, version: string | null | undefined): Record<
 function packageVersion(name: string): string | null {
   const miniflareInUse = name === "miniflare" ? userMiniflare() : null;
   if (miniflareInUse !== null) return miniflareInUse.version;
-  try {
-    const manifest: { readonly version?: unknown } = JSON.parse(
-      readFileSync(join(MODULES_DIR, name, "package.json"), "utf8"),
-    );
-    return typeof manifest.version === "string" ? manifest.version : null;
-  } catch {
-    return null;
-  }
+  const manifest = tryReadJson<{ version?: string }>(join(MODULES_DIR, name, "package.json"));
+  return manifest?.version ?? null;
 }
 
 function lockfileHash(): string | null {
-  try {
-    return createHash("sha256")
-      .update(readFileSync(join(ROOT, "package-lock.json")))
-      .digest("hex");
-  } catch {
-    return null;
-  }
+  const lockfile = tryReadText(join(ROOT, "package-lock.json"));
+  return lockfile === null ? null : createHash("sha256").update(lockfile).digest("hex");
 }
 
 function runCommand(command: string, args: readonly string[]): string | null {

@@ -6,8 +6,9 @@
  * 2. It is replaced atomically within 2 s of a process getting a new pid.
  * 3. A killed stack leaves the file behind, so a reader must check that `pid` is alive. `readStack` does this.
  */
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { tryReadJson, writeStateFile } from "../command-support/state-file.ts";
 
 export interface StackRedis {
   /** `main`, `node-1`, `shard-1-primary`, `shard-1-replica-1`, … */
@@ -63,23 +64,13 @@ function stackFilePath(dataDir: string): string {
 
 /** Returns the stack that is running on this data folder, or `null` if there is none. */
 export function readStack(dataDir: string): StackFile | null {
-  let text: string;
-  try {
-    text = readFileSync(stackFilePath(dataDir), "utf8");
-  } catch {
-    return null;
-  }
-  const stack = JSON.parse(text) as StackFile;
-  return isAlive(stack.pid) ? stack : null;
+  const stack = tryReadJson<StackFile>(stackFilePath(dataDir));
+  return stack !== null && isAlive(stack.pid) ? stack : null;
 }
 
-/** Replaces the file atomically. Its mode is 0600 because it holds all of the stack's secrets. */
 export function writeStackFile(dataDir: string, stack: StackFile): void {
   mkdirSync(dataDir, { recursive: true });
-  const path = stackFilePath(dataDir);
-  const draft = `${path}.${process.pid}`;
-  writeFileSync(draft, `${JSON.stringify(stack, null, 2)}\n`, { mode: 0o600 });
-  renameSync(draft, path);
+  writeStateFile(stackFilePath(dataDir), stack);
 }
 
 export function removeStackFile(dataDir: string): void {

@@ -4,8 +4,8 @@
  * CPUs and GOMAXPROCS are known.
  */
 import { cpus } from "node:os";
+import { tryReadText } from "../../../local/command-support/state-file.ts";
 import type { GeneratorLimits, Resources } from "../../run-file/schema.ts";
-import { readText } from "./processes.ts";
 
 /** Returns a function that reports the process's CPU limits, and how much they have throttled it since this call. */
 export function watchLimits(pid: number): () => Omit<Resources["generator"], "stoppedSamples"> {
@@ -38,12 +38,12 @@ export function generatorLimits(pid: number): GeneratorLimits {
 
 /** The environment of the process at its start, or our own if that is unknown. */
 function environment(pid: number): string {
-  return readText(`/proc/${pid}/environ`) ?? `GOMAXPROCS=${process.env["GOMAXPROCS"] ?? ""}`;
+  return tryReadText(`/proc/${pid}/environ`) ?? `GOMAXPROCS=${process.env["GOMAXPROCS"] ?? ""}`;
 }
 
 /** The numbers of the CPUs that the process may run on, or `null` if unknown. */
 function allowedCpuList(pid: number): number[] | null {
-  const list = /^Cpus_allowed_list:\s*(\S+)$/m.exec(readText(`/proc/${pid}/status`) ?? "")?.[1];
+  const list = /^Cpus_allowed_list:\s*(\S+)$/m.exec(tryReadText(`/proc/${pid}/status`) ?? "")?.[1];
   return list === undefined ? null : parseCpuList(list);
 }
 
@@ -58,7 +58,7 @@ export function parseCpuList(list: string): number[] {
 
 /** Folders of the cgroup that limits CPU and of all its parents, innermost first (v2 and v1). */
 function cpuCgroups(pid: number): string[] {
-  const lines = (readText(`/proc/${pid}/cgroup`) ?? "").trim().split("\n");
+  const lines = (tryReadText(`/proc/${pid}/cgroup`) ?? "").trim().split("\n");
   const folders: string[] = [];
   for (const line of lines) {
     const [, controllers = "", path = "/"] = /^\d+:([^:]*):(.*)$/.exec(line) ?? [];
@@ -84,8 +84,8 @@ function quotaCpus(pid: number): number | null {
  */
 function readQuota(folder: string): number | null {
   const v1 = () =>
-    `${readText(`${folder}/cpu.cfs_quota_us`)} ${readText(`${folder}/cpu.cfs_period_us`)}`;
-  const [quota = Number.NaN, period = Number.NaN] = (readText(`${folder}/cpu.max`) ?? v1())
+    `${tryReadText(`${folder}/cpu.cfs_quota_us`)} ${tryReadText(`${folder}/cpu.cfs_period_us`)}`;
+  const [quota = Number.NaN, period = Number.NaN] = (tryReadText(`${folder}/cpu.max`) ?? v1())
     .split(/\s+/)
     .map(Number);
   return quota > 0 && period > 0 ? quota / period : null;
@@ -97,7 +97,7 @@ type ThrottleReading = ReadonlyMap<string, number>;
 function throttleReading(pid: number): ThrottleReading {
   return new Map(
     cpuCgroups(pid).map((folder) => {
-      const stat = readText(`${folder}/cpu.stat`) ?? "";
+      const stat = tryReadText(`${folder}/cpu.stat`) ?? "";
       const us = /^throttled_usec (\d+)$/m.exec(stat)?.[1];
       const ns = /^throttled_time (\d+)$/m.exec(stat)?.[1];
       return [folder, us === undefined ? Number(ns ?? 0) / 1e6 : Number(us) / 1e3];
@@ -119,7 +119,7 @@ interface CpuTicks {
 
 /** The sums of `/proc/stat` over the given CPUs (`null`: all), or `null` if the file does not exist. */
 export function cpuTicks(list: readonly number[] | null): CpuTicks | null {
-  const stat = readText("/proc/stat");
+  const stat = tryReadText("/proc/stat");
   if (stat === null) return null;
   let busy = 0;
   let total = 0;

@@ -6,9 +6,10 @@
  * process.
  */
 import { execFile, execFileSync } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { promisify } from "node:util";
 import { CLOUD_LOCALE_ENV } from "../../../local/command-support/shell-environment.ts";
+import { tryReadText } from "../../../local/command-support/state-file.ts";
 
 export interface ProcessInfo {
   readonly pid: number;
@@ -34,7 +35,7 @@ function linuxReader(): ProcessReader {
   const ticksPerSecond = getconf("CLK_TCK", 100);
   const pageKib = getconf("PAGESIZE", 4_096) / 1_024;
   const read = (pid: number): ProcessInfo | null => {
-    const stat = readText(`/proc/${pid}/stat`);
+    const stat = tryReadText(`/proc/${pid}/stat`);
     return stat === null ? null : parseStat(stat, { ticksPerSecond, pageKib });
   };
   return {
@@ -44,7 +45,7 @@ function linuxReader(): ProcessReader {
         .flatMap((name) => {
           const info = read(Number(name));
           if (info === null) return [];
-          const command = readText(`/proc/${name}/cmdline`)?.replaceAll("\0", " ").trim();
+          const command = tryReadText(`/proc/${name}/cmdline`)?.replaceAll("\0", " ").trim();
           return [{ ...info, command: command || info.command }];
         });
     },
@@ -113,14 +114,6 @@ function parseCpuTimeMs(text: string): number {
   const [clock = "", days] = text.split("-").reverse();
   const seconds = clock.split(":").reduce((sum, part) => sum * 60 + Number(part), 0);
   return Math.round((seconds + Number(days ?? 0) * 86_400) * 1_000);
-}
-
-export function readText(path: string): string | null {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return null;
-  }
 }
 
 function getconf(name: string, fallback: number): number {

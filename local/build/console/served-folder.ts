@@ -1,6 +1,6 @@
 /** @module The folder of `[assets]`, which a running `wrangler dev` shares with every other Wrangler command. */
 import * as fs from "node:fs";
-import { identify, isRunning } from "../../stack/supervisor/processes/process-identity.ts";
+import { identify, readIfRunning } from "../../stack/supervisor/processes/process-identity.ts";
 
 const serverFile = (dir: string) => `${dir}-server.json`;
 
@@ -10,9 +10,5 @@ export function recordServer(dir: string, pid: number): void {
 }
 
 export function isServed(dir: string): boolean {
-  try {
-    return isRunning(JSON.parse(fs.readFileSync(serverFile(dir), "utf8")));
-  } catch {
-    return false;
-  }
+  return readIfRunning(serverFile(dir)) !== null;
 }

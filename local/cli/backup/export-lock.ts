@@ -5,11 +5,11 @@
  * The folder lock decides between exports that start together, but it lives in the temporary directory, which a scheduler
  * may not share with a terminal. So the holder also records its process beside the output.
  */
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { tryLockFolder } from "../../stack/supervisor/processes/folder-lock.ts";
-import { identify, isRunning } from "../../stack/supervisor/processes/process-identity.ts";
+import { identify, readIfRunning } from "../../stack/supervisor/processes/process-identity.ts";
 
 /** Another export is writing the path, or has written it. */
 export class PathTakenError extends Error {
@@ -26,7 +26,7 @@ export async function withExportLock<Result>(
   // A container may have no writable temporary directory.
   const lock = await tryLockFolder(`${path}.partial`).catch(() => undefined);
   try {
-    if (lock === null || isHolderRunning(holderFile)) {
+    if (lock === null || readIfRunning(holderFile) !== null) {
       throw new PathTakenError(
         `Another export is already writing ${path}. Wait for it to finish, or stop it.`,
       );
@@ -35,14 +35,6 @@ export async function withExportLock<Result>(
     return await work().finally(() => rmSync(holderFile, { force: true }));
   } finally {
     await lock?.release();
-  }
-}
-
-function isHolderRunning(holderFile: string): boolean {
-  try {
-    return isRunning(JSON.parse(readFileSync(holderFile, "utf8")));
-  } catch {
-    return false;
   }
 }
 

@@ -3,9 +3,10 @@
  * Records the progress of an export or import in `<file>.progress`. After an interruption, even `kill -9`, the same
  * command resumes from there. The file is deleted at the end.
  */
-import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { renameSync, rmSync, writeFileSync } from "node:fs";
 import * as z from "zod";
 import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
+import { tryReadJson } from "../../command-support/state-file.ts";
 
 const position = {
   records: z.int().nonnegative(),
@@ -39,13 +40,7 @@ export const getProgressPath = (file: string): string => `${file}.progress`;
 
 /** Returns `null` if no progress is recorded for this transfer. */
 export function readProgress(file: string, copy: string): Progress | null {
-  let json: unknown;
-  try {
-    json = JSON.parse(readFileSync(getProgressPath(file), "utf8"));
-  } catch {
-    return null;
-  }
-  const parsed = progress.safeParse(json);
+  const parsed = progress.safeParse(tryReadJson(getProgressPath(file)));
   return parsed.success && parsed.data.copy === copy ? parsed.data : null;
 }
 

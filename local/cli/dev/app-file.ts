@@ -4,12 +4,13 @@
  * mode 0600. It is valid from the moment the app's URL is known until `dev` stops, and afterwards only marks the folder
  * as belonging to an app.
  */
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { writeStateFile } from "../../command-support/state-file.ts";
 import {
   identify,
-  isRunning,
   type ProcessIdentity,
+  readIfRunning,
 } from "../../stack/supervisor/processes/process-identity.ts";
 
 export interface RunningApp {
@@ -18,18 +19,12 @@ export interface RunningApp {
   readonly key: string;
 }
 
-type Content = (RunningApp & ProcessIdentity) | { readonly pid: null };
-
 const appFilePath = (dataDir: string) => join(dataDir, "app.json");
 
 /** Returns null if `dev` is not running on this folder, even if a killed process left the file behind. */
 export function readApp(dataDir: string): RunningApp | null {
-  try {
-    const app = JSON.parse(readFileSync(appFilePath(dataDir), "utf8")) as Content;
-    return app.pid !== null && isRunning(app) ? { url: app.url, key: app.key } : null;
-  } catch {
-    return null;
-  }
+  const app = readIfRunning<RunningApp & ProcessIdentity>(appFilePath(dataDir));
+  return app && { url: app.url, key: app.key };
 }
 
 /** Whether `dev` has ever run an app on this folder. */
@@ -38,16 +33,10 @@ export function hasApp(dataDir: string): boolean {
 }
 
 export function writeApp(dataDir: string, app: RunningApp): void {
-  write(dataDir, { ...app, ...identify(process.pid) });
+  writeStateFile(appFilePath(dataDir), { ...app, ...identify(process.pid) });
 }
 
 export function clearApp(dataDir: string): void {
   // The user may have deleted the folder to reset the data.
-  if (existsSync(dataDir)) write(dataDir, { pid: null });
-}
-
-function write(dataDir: string, content: object): void {
-  const tempPath = `${appFilePath(dataDir)}.${process.pid}`;
-  writeFileSync(tempPath, `${JSON.stringify(content, null, 2)}\n`, { mode: 0o600 });
-  renameSync(tempPath, appFilePath(dataDir));
+  if (existsSync(dataDir)) writeStateFile(appFilePath(dataDir), { pid: null });
 }

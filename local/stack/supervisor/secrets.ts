@@ -4,10 +4,11 @@
  * keeps working. Secrets that a newer version needs are added to the file.
  */
 import { createHash, createHmac, randomBytes } from "node:crypto";
-import { existsSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { type KeyScope, SEND_SCOPE } from "../../../shared/config/scopes-and-tenants.ts";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
+import { writeStateFile } from "../../command-support/state-file.ts";
 import { readTextFile } from "../../command-support/text-file.ts";
 
 export interface Secrets {
@@ -37,9 +38,7 @@ export function loadSecrets(dataDir: string, redisIds: readonly string[]): Secre
     tokens: withMissingTokens(saved.tokens, redisIds),
     readOnlyTokens: withMissingTokens(saved.readOnlyTokens, redisIds),
   };
-  const tempPath = `${path}.${process.pid}`;
-  writeFileSync(tempPath, `${JSON.stringify(secrets, null, 2)}\n`, { mode: 0o600 });
-  renameSync(tempPath, path);
+  writeStateFile(path, secrets);
   return secrets;
 }
 

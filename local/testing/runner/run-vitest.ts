@@ -1,9 +1,10 @@
 /** @module Runs Vitest in a child process, and returns its results. */
 import { spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { CLOUD_LOCALE_ENV, QUIET_WRANGLER_ENV } from "../../command-support/shell-environment.ts";
+import { tryReadJson } from "../../command-support/state-file.ts";
 import { redisProgram } from "../../stack/dependencies/redis-server.ts";
 import { CRASHED_RUN, type RunResult } from "./test-count.ts";
 
@@ -48,7 +49,7 @@ export async function runVitest(args: readonly string[]): Promise<RunResult> {
     child.once("exit", resolve);
   });
   for (const signal of STOP_SIGNALS) process.off(signal, stop);
-  const run = readReport(reportFile);
+  const run = tryReadJson<RunResult>(reportFile) ?? CRASHED_RUN;
   rmSync(reportDir, { recursive: true, force: true });
   return {
     files: run.files,
@@ -56,12 +57,4 @@ export async function runVitest(args: readonly string[]): Promise<RunResult> {
     hasError: run.hasError || exitCode !== 0,
     wasInterrupted: run.wasInterrupted || child.killed,
   };
-}
-
-function readReport(path: string): RunResult {
-  try {
-    return JSON.parse(readFileSync(path, "utf8")) as RunResult;
-  } catch {
-    return CRASHED_RUN;
-  }
 }

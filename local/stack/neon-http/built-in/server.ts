@@ -13,11 +13,12 @@
  * | `libraries` | symlinks to shared libraries, recreated on each start |
  * | `postgres.log` | the server log |
  */
-import { mkdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { mkdirSync, realpathSync, rmSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { tryReadText } from "../../../command-support/state-file.ts";
 import type { ProcessPlan } from "../../supervisor/processes/managed-process.ts";
 import { clusterName, killPostgres, stopLeftovers } from "../../supervisor/processes/orphans.ts";
 import type { Launch } from "../../supervisor/processes/running-process.ts";
@@ -162,9 +163,5 @@ async function prepareLaunch(
 
 /** Reads the server status from the eighth line of the pid file, as `pg_ctl` does. */
 function readServerStatus(pidFile: string): string | undefined {
-  try {
-    return readFileSync(pidFile, "utf8").split("\n")[7]?.trim();
-  } catch {
-    return undefined;
-  }
+  return tryReadText(pidFile)?.split("\n")[7]?.trim();
 }

@@ -10,9 +10,10 @@
  *    folder's `clusterName` in their command line.
  */
 import { createHash } from "node:crypto";
-import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { tryReadJson, writeStateFile } from "../../../command-support/state-file.ts";
 import { STOP_SIGNAL } from "./exit-with-parent.ts";
 import {
   commandLines,
@@ -74,9 +75,7 @@ export function clusterName(folder: string): string {
 }
 
 export function writeRecord(folder: string, processes: readonly RecordedProcess[]): void {
-  const tempPath = `${recordPath(folder)}.draft`;
-  writeFileSync(tempPath, `${JSON.stringify(processes, null, 2)}\n`, { mode: 0o600 });
-  renameSync(tempPath, recordPath(folder));
+  writeStateFile(recordPath(folder), processes);
 }
 
 export function removeRecord(folder: string): void {
@@ -96,7 +95,7 @@ function findLeftovers(folder: string): readonly RecordedProcess[] {
 }
 
 function findRecorded(folder: string): readonly RecordedProcess[] {
-  return readRecord(folder).filter(isRunning);
+  return tryReadJson<RecordedProcess[]>(recordPath(folder))?.filter(isRunning) ?? [];
 }
 
 function findPostgresProcesses(folder: string): readonly RecordedProcess[] {
@@ -105,14 +104,6 @@ function findPostgresProcesses(folder: string): readonly RecordedProcess[] {
     .filter(({ line }) => POSTGRES_COMMAND.test(line) && line.includes(title))
     .flatMap(({ pid }) => identify(pid) ?? [])
     .map((identity) => ({ id: "postgres", ...identity }));
-}
-
-function readRecord(folder: string): readonly RecordedProcess[] {
-  try {
-    return JSON.parse(readFileSync(recordPath(folder), "utf8")) as readonly RecordedProcess[];
-  } catch {
-    return [];
-  }
 }
 
 function recordPath(folder: string): string {
