@@ -6,8 +6,8 @@
 import { costRange } from "../../local/cli/costs/docs-table.ts";
 import { readRecordedCounts } from "../../local/cli/costs/recorded-counts.ts";
 import type { PatternId } from "../../shared/patterns.ts";
-import { callersText, rateText, timeText } from "../statistics/format.ts";
-import { callerCount, type PatternResult } from "../statistics/results.ts";
+import { rateText, timeText } from "../statistics/format.ts";
+import type { PatternResult } from "../statistics/results.ts";
 import { sustainedText } from "./conclusion-texts.ts";
 import type { Conclusions, Measure } from "./conclusions.ts";
 import { JOBS, type Job } from "./use-cases.ts";
@@ -87,11 +87,8 @@ const findDifferences = (a: PatternResult, b: PatternResult, conclusions: Conclu
     return isBetter(b, a, conclusions) ? [{ sign: 1, word: worse }] : [];
   });
 
-export const figureNames = (
-  patterns: readonly PatternResult[],
-  { hasSustained }: Conclusions,
-): string[] => [
-  callersText(callerCount(patterns)),
+export const figureNames = ({ hasSustained }: Conclusions): string[] => [
+  "1 caller",
   hasSustained ? "Sustained" : "Peak",
   "Price range",
 ];

@@ -25,12 +25,9 @@ export interface ReferenceFigures {
 /** In the reference's run of 50,000 requests, 99.6% of the requests to bloom-sstable failed. */
 export const REFERENCE_ERRORS = { pattern: "bloom-sstable", tier: "heavy", rate: 0.996 } as const;
 
-/**
- * Returns an empty array if the reference does not cover the pattern, or if there was more than one caller, as in
- * version 1 runs.
- */
-export const findReference = (id: PatternId, tier: TierId, callers = 1): ReferenceFigures[] =>
-  callers === 1 && REFERENCE[id] ? [REFERENCE[id][tier]] : [];
+/** Returns an empty array if the reference does not cover the pattern. */
+export const findReference = (id: PatternId, tier: TierId): ReferenceFigures[] =>
+  REFERENCE[id] ? [REFERENCE[id][tier]] : [];
 
 const REFERENCE: Partial<Record<PatternId, Record<TierId, ReferenceFigures>>> = {
   "coordinator-ring": {

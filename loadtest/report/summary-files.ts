@@ -37,7 +37,7 @@ export function summaryFiles(guide: Guide): ReadonlyMap<string, string> {
 function summaryMarkdown(guide: Guide): string {
   const { results, conclusions, jobs, avoid, comparison } = guide;
   const { run } = results;
-  const figures = [...figureNames(results.patterns, conclusions), ...distanceNames(results)];
+  const figures = [...figureNames(conclusions), ...distanceNames(results)];
   const texts = ["I need …", "Use", "Why", "Alternative"];
   const jobsTable = markdownTable(
     escapeCells([...texts, ...figures]),

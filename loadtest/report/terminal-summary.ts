@@ -35,7 +35,7 @@ export function guideText(guide: Guide): string {
     "",
     ...(conclusions.hasLoads && !results.run.settings?.isQuick
       ? [
-          row("I need …", "Use", figureNames(results.patterns, conclusions)),
+          row("I need …", "Use", figureNames(conclusions)),
           ...guide.jobs.flatMap((job) => jobLines(job, results)),
           "",
           ...wrap(figuresNote(guide), ""),

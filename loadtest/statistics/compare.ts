@@ -10,13 +10,7 @@ import { type Run, THROUGHPUT_RUN_VERSION } from "../run-file/schema.ts";
 import { ERROR_RATE_MAX } from "./capacity.ts";
 import { type Estimate, isSignificantlyBetter } from "./interval.ts";
 import { isInterleaved } from "./load-numbers.ts";
-import {
-  atTargetUtilization,
-  callerCount,
-  hasThroughput,
-  type PatternResult,
-  type Results,
-} from "./results.ts";
+import { atTargetUtilization, hasThroughput, type PatternResult, type Results } from "./results.ts";
 
 /** The smallest ratio between two values that is reported as a difference. */
 const REPORTED_RATIOS_MIN = { response: 1.25, capacity: 1.25, tail: 2 } as const;
@@ -118,12 +112,9 @@ function comparePattern(
   before: PatternResult,
   canDiffer: (metric: ComparedMetric) => boolean,
 ): MetricComparison[] {
-  const loadKey = ({ tier, callers }: PatternResult["response"][number]) => `${tier} ${callers}`;
-  const commonLoadKey = now.response
-    .map(loadKey)
-    .find((one) => before.response.map(loadKey).includes(one));
+  const common = now.response.find(({ tier }) => before.response.some((one) => one.tier === tier));
   const metrics: [ComparedMetric, (result: PatternResult) => Estimate | null | undefined][] = [
-    ["response", ({ response }) => response.find((one) => loadKey(one) === commonLoadKey)?.meanMs],
+    ["response", ({ response }) => response.find(({ tier }) => tier === common?.tier)?.meanMs],
     // Only the levels are repeated, and a run of one pattern has no turns.
     // If even one caller misses the limit, use the throughput of one caller.
     ["capacity", ({ capacity }) => (capacity?.bestLevel ?? capacity?.levels[0])?.perSecond],
@@ -163,7 +154,6 @@ const isDoubtful = ({ sessions }: Run): boolean => sessions.some(({ doubts }) =>
 /** Returns one sentence for each reason why the runs may not be comparable. */
 function findCaveats({ run, patterns }: Results, before: Results): string[] {
   const baseline = before.run;
-  const [callersNow, callersThen] = [patterns, before.patterns].map(callerCount);
   const [now, then] = [run.fingerprint, baseline.fingerprint];
   const methodDifference =
     run.method === baseline.method
@@ -188,7 +178,5 @@ function findCaveats({ run, patterns }: Results, before: Results): string[] {
       "The runs were made on different processors.",
     run.seed !== baseline.seed && "The runs sent different requests, because their seeds differ.",
     run.target.name !== baseline.target.name && "The runs had different targets.",
-    callersNow !== callersThen &&
-      `Response times were measured with different callers: ${callersNow} in this run, ${callersThen} in the other. They are not compared.`,
   ].filter((reason) => reason !== false);
 }

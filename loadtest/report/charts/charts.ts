@@ -23,12 +23,11 @@ import {
 } from "../../statistics/format.ts";
 import { type Estimate, intervalsText } from "../../statistics/interval.ts";
 import { STORES } from "../../statistics/resources.ts";
-import {
-  callerCount,
-  type PatternResult,
-  type ResponseResult,
-  type Results,
-  type SteadyResult,
+import type {
+  PatternResult,
+  ResponseResult,
+  Results,
+  SteadyResult,
 } from "../../statistics/results.ts";
 import { correctedMeanMs, correctedPerSecond, driftNote } from "../drift.ts";
 import { findReference, type ReferenceFigures } from "../reference-figures.ts";
@@ -61,7 +60,7 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
   return [
     barChart(patterns, {
       id: "1-throughput",
-      title: `Responses per second with ${callersText(callerCount(patterns))}`,
+      title: "Responses per second with 1 caller",
       note: `Correct responses only, on each pattern's own workload. ${rankingNote}`,
       better: "higher",
       row: ({ perSecond }) => rankedRow(perSecond, rateText),
@@ -69,7 +68,7 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
     barChart(patterns, {
       id: "2-response-time",
       title: "Mean response time",
-      note: `Milliseconds per request with ${callersText(callerCount(patterns))}, on each pattern's own workload. ${rankingNote}`,
+      note: `Milliseconds per request with 1 caller, on each pattern's own workload. ${rankingNote}`,
       better: "lower",
       row: ({ meanMs }) => rankedRow(meanMs, (value) => `${ms(value)} ms`),
     }),
@@ -224,7 +223,7 @@ function tierChart(patterns: readonly PatternResult[], chart: TierChart): Chart 
       return value === null ? [] : [{ step: TIER_LABELS[one.tier], value }];
     });
     const reference = TIERS.flatMap(({ id }) =>
-      findReference(pattern.id, id, response[0]?.callers).map((figures) => ({
+      findReference(pattern.id, id).map((figures) => ({
         step: TIER_LABELS[id],
         value: chart.reference(figures),
       })),

@@ -6,8 +6,8 @@ import {
   METRIC_LABELS,
 } from "../../recommendations/headlines.ts";
 import type { ComparedMetric, Comparison } from "../../statistics/compare.ts";
-import { callersText, compact, formatInteger, ms, percent } from "../../statistics/format.ts";
-import { callerCount, type PatternResult, type Results } from "../../statistics/results.ts";
+import { compact, formatInteger, ms, percent } from "../../statistics/format.ts";
+import type { PatternResult, Results } from "../../statistics/results.ts";
 import { SDK_NAME } from "../../statistics/sdk-comparison.ts";
 import { hasResourceSamples } from "../charts/charts.ts";
 import { element, join, type Markup } from "../markup.ts";
@@ -23,21 +23,16 @@ const NO_RESOURCES_NOTE =
 
 /** Explains the article's lines in the charts, and the charts that a deployment lacks. */
 export function chartsNote({ run, patterns }: Results): Markup {
-  const callers = callerCount(patterns);
   const isOneLoad = run.sessions.some(({ loads }) => loads.some(({ firstTiers }) => firstTiers));
-  const text =
-    callers === 1
-      ? `One caller sends each request after the previous response. The dashed lines are from the article that this project follows, which built the patterns in ${REFERENCE_SOURCE.stack}. It measured mostly writes, whereas our key-value workloads are mostly reads, so the lines do not show which is faster.`
-      : `${callersText(callers)} share the requests.`;
+  const text = `One caller sends each request after the previous response. The dashed lines are from the article that this project follows, which built the patterns in ${REFERENCE_SOURCE.stack}. It measured mostly writes, whereas our key-value workloads are mostly reads, so the lines do not show which is faster.`;
   return join([
     paragraph(text, isOneLoad ? ` ${SINGLE_LOAD_NOTE}` : null),
     hasResourceSamples(patterns) ? null : paragraph(NO_RESOURCES_NOTE),
   ]);
 }
 
-/** Tabulates the reference figures next to this run's. Returns `null` if the two are not comparable. */
-export function referenceSection(patterns: readonly PatternResult[]): Markup | null {
-  if (callerCount(patterns) !== 1) return null;
+/** Tabulates the reference figures next to this run's. */
+export function referenceSection(patterns: readonly PatternResult[]): Markup {
   const { pattern, rate } = REFERENCE_ERRORS;
   const columns = ["Responses/s", "Mean, ms", "P95, ms", "P99, ms", "Memory, MiB"];
   return details(

@@ -108,10 +108,7 @@ const insertRoundTripColumns = (
 ): string[] => [time, ...distance, ...others];
 
 function jobsTable({ jobs, results, conclusions }: Guide): Markup {
-  const names = insertRoundTripColumns(
-    figureNames(results.patterns, conclusions),
-    distanceNames(results),
-  );
+  const names = insertRoundTripColumns(figureNames(conclusions), distanceNames(results));
   const columns = ["I need …", "Use", ...names.map(numericColumn), "Alternative"];
   const rows = jobs.map(({ need, take, reason, figures, instead, otherwise }) => [
     need,
