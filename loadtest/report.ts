@@ -5,7 +5,7 @@
  */
 import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { EXIT_USAGE } from "../local/command-support/command-error.ts";
+import { UsageError } from "../local/command-support/command-error.ts";
 import {
   type CommandSpec,
   type OptionSpec,
@@ -39,16 +39,14 @@ async function main(): Promise<number> {
   const { options, operands } = readCommandLine(COMMAND);
   const [path, extraOperand] = operands;
   if (extraOperand !== undefined) {
-    process.stderr.write(
-      `Unexpected argument "${extraOperand}". To compare two runs, use --compare.\n`,
+    throw new UsageError(
+      `Unexpected argument "${extraOperand}". To compare two runs, use --compare.`,
     );
-    return EXIT_USAGE;
   }
   if (path === undefined) {
-    process.stderr.write(
-      `Pass the path of a run.json. Example: ${commandText("report")} loadtest/results/example/run.json.gz\n`,
+    throw new UsageError(
+      `Pass the path of a run.json. Example: ${commandText("report")} loadtest/results/example/run.json.gz`,
     );
-    return EXIT_USAGE;
   }
   const defaultBaselinePath = join(dirname(path), BASELINE_FILE);
   const baseline =

@@ -3,15 +3,13 @@ import { execFileSync } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
 import { mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { ROOT } from "../../local/command-support/install-location.ts";
 import {
   type HostedWorker,
   hostWorker,
 } from "../../local/stack/supervisor/worker/hosted-worker.ts";
 import { bundleWorker } from "../../local/stack/supervisor/worker/worker-bundle.ts";
 import { OptionError } from "../plan/options.ts";
-
-const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
 /** The parts of a stack that the bench uses. */
 export interface Stores {

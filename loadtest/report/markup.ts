@@ -33,12 +33,12 @@ export function element(name: string, attributes: Attributes = {}, ...children: 
   return { markup: isEmpty ? `<${name}${list}/>` : `<${name}${list}>${content}</${name}>` };
 }
 
-export function join(children: readonly Child[], separator = ""): Markup {
+export function join(children: readonly Child[]): Markup {
   const parts = children.flatMap((child) => {
     if (child === null) return [];
     return typeof child === "object" ? child.markup : escapeHtml(child);
   });
-  return { markup: parts.join(separator) };
+  return { markup: parts.join("") };
 }
 
 /** Marks our own text as safe, such as a style sheet. Never use it for data. */

@@ -12,6 +12,7 @@ import { readRecordedCounts } from "../../local/cli/costs/recorded-counts.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import type { MeasuredPattern, Session } from "../run-file/schema.ts";
 import { isInterleaved, sumBy } from "./load-numbers.ts";
+import { meanPerReply } from "./round-trips.ts";
 
 /**
  * The operation in `counts.json` that is equivalent to a journey's operation, and the fraction of its cost that
@@ -167,8 +168,7 @@ function commandsFromResponses(
   sessions: readonly Usage[],
   operation: number,
 ): number | null {
-  const costs = sessions.flatMap(({ cost }) => cost.filter((one) => one.operation === operation));
-  const replies = sumBy(costs, (cost) => cost.replies);
-  if (replies === 0 || redisRequests === 0) return null;
-  return (sumBy(costs, ({ requests }) => requests) / replies) * (redisCommands / redisRequests);
+  const requests = meanPerReply(sessions, "requests", operation);
+  if (requests === null || redisRequests === 0) return null;
+  return requests * (redisCommands / redisRequests);
 }

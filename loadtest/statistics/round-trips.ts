@@ -24,11 +24,21 @@ export function computeRoundTrips(sessions: readonly Session[]): RoundTrips | nu
     .filter(({ tier }) => tier === loads[0]?.tier)
     .flatMap(({ roundTrips }) => roundTrips ?? []);
   if (counted.length > 0) return { mean: mean(counted), isLowerBound: false };
-  const costs = sessions.flatMap(({ cost }) => cost);
+  const trips = meanPerReply(sessions, "trips");
+  return trips === null ? null : { mean: trips, isLowerBound: true };
+}
+
+/** Averages a count that replies report, for one operation or for all. Returns `null` if no reply reported it. */
+export function meanPerReply(
+  sessions: readonly Pick<Session, "cost">[],
+  count: "trips" | "requests",
+  operation?: number,
+): number | null {
+  const costs = sessions
+    .flatMap(({ cost }) => cost)
+    .filter((cost) => operation === undefined || cost.operation === operation);
   const replies = sumBy(costs, (cost) => cost.replies);
-  return replies === 0
-    ? null
-    : { mean: sumBy(costs, ({ trips }) => trips) / replies, isLowerBound: true };
+  return replies === 0 ? null : sumBy(costs, (cost) => cost[count]) / replies;
 }
 
 /**

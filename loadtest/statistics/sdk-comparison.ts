@@ -2,9 +2,10 @@
  * @module
  * Compares our limiter with `@upstash/ratelimit`, using the sessions that alternated between them.
  */
-import type { Load, Run, Session } from "../run-file/schema.ts";
+import type { Load, Run } from "../run-file/schema.ts";
 import { type Estimate, estimateFromRepeats, percentileMs } from "./interval.ts";
 import { sumBy } from "./load-numbers.ts";
+import { meanPerReply } from "./round-trips.ts";
 
 export const SDK_NAME = "@upstash/ratelimit";
 
@@ -38,7 +39,7 @@ export function compareWithSdk({ sdkSessions = [] }: Run): LimiterResult[] {
       meanMs: estimateFromRepeats(meansMs),
       p50Ms: percentileMs(repeats, 0.5),
       p99Ms: percentileMs(repeats, 0.99),
-      roundTrips: meanRoundTrips(sdkSessions, operation),
+      roundTrips: meanPerReply(sdkSessions, "trips", operation),
     };
   });
 }
@@ -51,10 +52,4 @@ function operationDurations(
     (_, index) => outcomes[outcome[index] ?? -1]?.operation === operation,
   );
   return { durationsUs: Float64Array.from(matchingUs).sort() };
-}
-
-function meanRoundTrips(sessions: readonly Session[], operation: number): number | null {
-  const costs = sessions.flatMap(({ cost }) => cost.filter((one) => one.operation === operation));
-  const replies = sumBy(costs, (cost) => cost.replies);
-  return replies === 0 ? null : sumBy(costs, ({ trips }) => trips) / replies;
 }
