@@ -133,7 +133,6 @@ function downNote(passes: readonly OutageResult[]): string {
 
 const DATA_LOSS_NOTE = "A database that loses its data is killed, and restarts empty.";
 
-/** Returns the tables of the scenarios in the run. */
 export const scenarioTables = (results: Results): TextTable[] =>
   [
     outageTable(results),

@@ -135,13 +135,7 @@ export function parseCommandLine<const Options extends Readonly<Record<string, O
   for (const token of tokens) {
     if (token.kind === "positional") operands.push(token.value);
     if (token.kind !== "option") continue;
-    const read = readOption(
-      command.options,
-      token.name,
-      token.rawName,
-      token.value,
-      token.inlineValue,
-    );
+    const read = readOption(command.options, token);
     if (read.kind === "wrong") return read;
     const [spec, previousValue] = [command.options[token.name], values[token.name]];
     const isAppended = spec?.kind === "text" && spec.isList && given.has(token.name);
@@ -168,16 +162,16 @@ function defaults(options: Readonly<Record<string, OptionSpec>>): Record<string,
   );
 }
 
+type Token = NonNullable<ReturnType<typeof parseArgs>["tokens"]>[number];
+type OptionToken = Extract<Token, { kind: "option" }>;
+
 type ReadOption =
   | { readonly kind: "read"; readonly value: string | number | boolean }
   | { readonly kind: "wrong"; readonly message: string };
 
 function readOption(
   options: Readonly<Record<string, OptionSpec>>,
-  name: string,
-  rawName: string,
-  value: string | undefined,
-  isInline: boolean | undefined,
+  { name, rawName, value, inlineValue: isInline }: OptionToken,
 ): ReadOption {
   const spec = Object.hasOwn(options, name) ? options[name] : undefined;
   if (spec === undefined) {

@@ -15,7 +15,6 @@ addEventListener("hashchange", () => {
   currentRoute.value = parseRoute();
 });
 
-/** Builds the link to a route. */
 export function linkTo(...parts: readonly string[]): string {
   return `#/${parts.map(encodeURIComponent).join("/")}`;
 }

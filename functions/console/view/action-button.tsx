@@ -15,54 +15,39 @@ export interface ActionProps {
 }
 
 export function Action({ children, run, kind, disabled = false, clearsOn }: ActionProps) {
-  const { isBusy, attempt, failure } = useAction(clearsOn);
+  const isBusy = useSignal(false);
+  const failure = useSignal<string | null>(null);
+  useEffect(() => {
+    failure.value = null;
+  }, [clearsOn]);
+  async function attempt() {
+    isBusy.value = true;
+    failure.value = null;
+    try {
+      await run();
+    } catch (error) {
+      failure.value = error instanceof Error ? error.message : String(error);
+    }
+    isBusy.value = false;
+  }
+  const isBlocked = disabled || isBusy.value;
   return (
     <>
       <button
         type="button"
         class={`action ${kind ?? ""}`}
         // The `disabled` attribute would make the button lose the focus.
-        aria-disabled={disabled || isBusy}
-        aria-busy={isBusy}
-        onClick={() => disabled || isBusy || attempt(run)}
+        aria-disabled={isBlocked}
+        aria-busy={isBusy.value}
+        onClick={() => isBlocked || attempt()}
       >
         {children}
       </button>
-      {failure}
+      {failure.value !== null && (
+        <p class="problem" role="alert">
+          {failure.value}
+        </p>
+      )}
     </>
   );
-}
-
-interface ActionState {
-  readonly isBusy: boolean;
-  readonly attempt: (work: () => Promise<unknown>) => Promise<void>;
-  /** The error message of the last run, if it failed. */
-  readonly failure: ComponentChildren;
-}
-
-/** Runs a button's async action, and keeps its error for display. */
-function useAction(clearsOn: unknown): ActionState {
-  const isBusy = useSignal(false);
-  const failure = useSignal<string | null>(null);
-  useEffect(() => {
-    failure.value = null;
-  }, [clearsOn]);
-  return {
-    isBusy: isBusy.value,
-    async attempt(work) {
-      isBusy.value = true;
-      failure.value = null;
-      try {
-        await work();
-      } catch (error) {
-        failure.value = error instanceof Error ? error.message : String(error);
-      }
-      isBusy.value = false;
-    },
-    failure: failure.value !== null && (
-      <p class="problem" role="alert">
-        {failure.value}
-      </p>
-    ),
-  };
 }

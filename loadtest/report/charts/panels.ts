@@ -44,7 +44,6 @@ export interface Axes {
 
 const WIDE_WIDTH = 840;
 const PANEL_PX = 132;
-/** Ticks of a logarithmic axis. */
 const LOG_AXIS_TICKS = [0.1, 1, 10, 100, 1_000, 10_000, 100_000];
 const [TOP_PX, BOTTOM_PX] = [34, 34];
 

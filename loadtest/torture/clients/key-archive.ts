@@ -12,7 +12,6 @@ import { LiveKey } from "./live-key.ts";
 import type { RetryingClient } from "./retrying-client.ts";
 
 export interface ArchiveSettings {
-  /** The client that sends the reads. */
   readonly reader: RetryingClient;
   readonly clock: () => number;
   readonly tally: Tally;

@@ -4,11 +4,11 @@ import { resolve } from "node:path";
 import { invalidAddress } from "../../../shared/client/client.ts";
 import { storedName } from "../../../shared/client/methods/stored-name.ts";
 import { NAME, PLAIN_NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts";
-import { EXIT_USAGE } from "../../command-support/command-error.ts";
+import { EXIT_USAGE, UsageError } from "../../command-support/command-error.ts";
 import type { Parsed } from "../../command-support/command-line.ts";
 import { commandText } from "../../command-support/install-location.ts";
 import { progressLine } from "../../command-support/progress-line.ts";
-import { onStopSignal } from "../../command-support/stop-signals.ts";
+import { stopSignal } from "../../command-support/stop-signals.ts";
 import { suggestCommand } from "../../command-support/suggest-command.ts";
 import {
   type FoundService,
@@ -101,15 +101,9 @@ export interface CopyHandlers {
   all(backup: BackupOptions): Promise<TransferResult>;
 }
 
-/** The options conflict, or the service does not exist. The message explains what to change. */
-class CopyArgumentError extends Error {
-  override readonly name = "CopyArgumentError";
-}
-
 /** Runs `handlers`, shows its progress, and prints the result. Ctrl-C stops it after the current step. */
 export async function runCopy(params: CopyArguments, handlers: CopyHandlers): Promise<void> {
-  const stopping = new AbortController();
-  onStopSignal(() => stopping.abort());
+  const signal = stopSignal();
   const progress = progressLine(params.options.pattern ?? "backup");
   const rerun = describeRerun(params.command, params.options);
   const printed = new Set<string>();
@@ -125,7 +119,7 @@ export async function runCopy(params: CopyArguments, handlers: CopyHandlers): Pr
     const { isComplete, text } = await runTransfer(params, handlers, {
       log,
       onProgress,
-      signal: stopping.signal,
+      signal,
     });
     log(isComplete ? text : `${text} Stopped. ${rerun}`);
     if (!isComplete) process.exitCode = 1;
@@ -134,7 +128,7 @@ export async function runCopy(params: CopyArguments, handlers: CopyHandlers): Pr
     const isTransient = error instanceof ServiceFailed && error.isTransient;
     log(isTransient ? `${error.message} ${rerun}` : error.message);
     process.exitCode =
-      error instanceof CopyArgumentError || error instanceof ServiceNotFoundError ? EXIT_USAGE : 1;
+      error instanceof UsageError || error instanceof ServiceNotFoundError ? EXIT_USAGE : 1;
   }
 }
 
@@ -159,9 +153,9 @@ async function runTransfer(
   const patterns = options.pattern?.split(",").map(parsePattern) ?? null;
   const tenants = options.tenant?.split(",") ?? null;
   const conflict = findOptionConflict(command, options);
-  if (conflict !== undefined) throw new CopyArgumentError(conflict);
+  if (conflict !== undefined) throw new UsageError(conflict);
   if (operands.length > 1)
-    throw new CopyArgumentError(`Expected one file, got ${operands.length}.`);
+    throw new UsageError(`Expected one file, got ${operands.length}.`);
   const needsOperator = options.all || tenants !== null;
   const service = locateService(options);
   const target = describeTarget(service);
@@ -239,7 +233,7 @@ function importCommand({ key }: Options, changes: Changes): string {
 
 function parsePattern(name: string): ExportablePattern {
   if (isPattern(name)) return name;
-  throw new CopyArgumentError(
+  throw new UsageError(
     `--pattern cannot be ${name}. ${NOT_EXPORTABLE_REASONS[name] ?? PATTERN_CHOICES_HINT}`,
   );
 }
@@ -320,13 +314,13 @@ function locateService(options: Options): FoundService {
   const key = options.key ?? (target === null ? null : (process.env[KEY_VARIABLE] ?? null));
   const service = findService({ target, key, data });
   if (service.key === "" && URL.canParse(service.url))
-    throw new CopyArgumentError(
+    throw new UsageError(
       `The API key is missing. Pass it with --key, or set ${KEY_VARIABLE}.`,
     );
   const invalid = invalidAddress(service);
   if (invalid !== null) {
     const option = invalid.option === "url" ? "--target" : "--key";
-    throw new CopyArgumentError(`${option} ${invalid.rule}`);
+    throw new UsageError(`${option} ${invalid.rule}`);
   }
   return service;
 }

@@ -11,6 +11,7 @@ import { pathToFileURL } from "node:url";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { IS_PACKAGE } from "../../command-support/install-location.ts";
 import { isWindows, windowsAdvice } from "../../command-support/native-windows.ts";
+import { STOP_SIGNALS } from "../../command-support/stop-signals.ts";
 import { parseConfig, valueAt } from "../project/config-file.ts";
 
 export interface WorkerConfig {
@@ -192,8 +193,6 @@ function targetArgs({ env, name = null, config = null }: Target): readonly strin
     value === null ? [] : [`--${option}`, value],
   );
 }
-
-const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 interface WranglerResult {
   readonly code: number;

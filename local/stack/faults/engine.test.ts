@@ -105,16 +105,16 @@ describe("FaultEngine", () => {
     expect(engine.lagMs("replica")).toBe(0);
   });
 
-  it("removes by id and clears by target", ({ expect }) => {
+  it("removes one fault by id, or all", ({ expect }) => {
     const engine = new FaultEngine();
     const first = engine.add({ target: "a", kind: "refuse" });
     engine.add({ target: "a", kind: "garbage" });
     engine.add({ target: "b", kind: "garbage" });
     expect(engine.remove(first.id)).toBe(true);
     expect(engine.remove(first.id)).toBe(false);
-    expect(engine.clear("a")).toBe(1);
-    expect(engine.list().map(({ target }) => target)).toEqual(["b"]);
-    expect(engine.clear()).toBe(1);
+    expect(engine.list().map(({ target }) => target)).toEqual(["a", "b"]);
+    engine.clear();
+    expect(engine.list()).toEqual([]);
   });
 
   it("reports which field is invalid and why", ({ expect }) => {

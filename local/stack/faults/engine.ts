@@ -98,13 +98,9 @@ export class FaultEngine {
     return found;
   }
 
-  /** Removes all faults, or only those whose target is exactly `target`. Returns how many were removed. */
-  clear(target?: string): number {
-    const remaining =
-      target === undefined ? [] : this.#active.filter((active) => active.spec.target !== target);
-    const ended = this.#active.length - remaining.length;
-    this.#active = remaining;
-    return ended;
+  /** Removes all faults. */
+  clear(): void {
+    this.#active = [];
   }
 
   /** Lists the active faults in the order in which they were added. */

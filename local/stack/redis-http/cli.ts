@@ -105,7 +105,7 @@ export async function runRedisHttpOnly(
   if (!URL.canParse(redis) || !/^rediss?:$/.test(new URL(redis).protocol)) {
     fail("--redis needs a URL like redis://127.0.0.1:6379.");
   }
-  const http = await start({ options: { ...options, redis }, token, readOnlyToken });
+  const http = await start({ redis, port: options["http-port"], token, readOnlyToken });
   const port = http.nodes.get(NODE_ID)?.port ?? 0;
   const host = await startHostForwarder(options.host, [port], "--http-port").catch((error: Error) =>
     fail(error.message),
@@ -138,15 +138,15 @@ async function startManagedRedis(folder: string): Promise<ManagedRedis> {
 }
 
 interface StartOptions {
-  readonly options: { readonly redis: string; readonly "http-port": number };
+  readonly redis: string;
+  readonly port: number;
   readonly token: string;
   readonly readOnlyToken: string | null;
 }
 
-async function start({ options, token, readOnlyToken }: StartOptions): Promise<RedisHttp> {
-  const port = options["http-port"];
+async function start({ redis, port, token, readOnlyToken }: StartOptions): Promise<RedisHttp> {
   const readOnly = readOnlyToken === null ? {} : { readOnlyToken };
-  const node = { id: NODE_ID, redis: { url: options.redis }, port, token, ...readOnly };
+  const node = { id: NODE_ID, redis: { url: redis }, port, token, ...readOnly };
   let http: RedisHttp;
   try {
     http = await startRedisHttp({ nodes: [node] });
@@ -159,7 +159,7 @@ async function start({ options, token, readOnlyToken }: StartOptions): Promise<R
   if (http.isReady(NODE_ID)) return http;
   await http.close();
   return fail(
-    `No Redis responds at ${withoutPassword(options.redis)}: check the address and the password.`,
+    `No Redis responds at ${withoutPassword(redis)}: check the address and the password.`,
   );
 }
 

@@ -79,7 +79,6 @@ export async function readCurlExamples(page: string): Promise<readonly PageLine[
   });
 }
 
-/** Counts the curl commands anywhere in a page. */
 export async function countCurlCommands(page: string): Promise<number> {
   const text = await readFile(join(ROOT, page), "utf8");
   return [...text.matchAll(/\bcurl (?=-|"|http)/g)].length;

@@ -38,7 +38,6 @@ export interface Poll {
 }
 
 export const PARTITIONS = 4;
-/** The visibility timeout. */
 export const VISIBILITY_MS = 4_000;
 export const DELIVERIES_MAX = 3;
 /** The number of customers, chosen so that their keys spread evenly over the partitions. */

@@ -197,7 +197,7 @@ export function serializeItem({
   });
 }
 
-export const toTtl = (expiresAtMs: number | null): { readonly ttlMs?: number } =>
+const toTtl = (expiresAtMs: number | null): { readonly ttlMs?: number } =>
   expiresAtMs === null
     ? {}
     : { ttlMs: Math.min(LIMITS.ttlMs, Math.max(1, expiresAtMs - Date.now())) };

@@ -3,7 +3,7 @@ import { sequenceAt } from "../../../../shared/protocols/records/store-sequence.
 import { getRejectionUnlessPresent, type Line, writeEach } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
 import type { KeyRecord } from "./key-record.ts";
-import { type KeyValueTarget, toTtl } from "./key-values.ts";
+import { type KeyValueTarget, toBatchItem } from "./key-values.ts";
 
 /** @throws EntryRejectedError, ServiceFailed */
 export function restoreEach(
@@ -16,11 +16,10 @@ export function restoreEach(
   return writeEach(
     lines,
     ({ key }) => key,
-    async ({ key, contentType, value, expiresAtMs }) => {
-      const valueBase64 = Buffer.from(value).toString("base64");
+    async (record) => {
       const { error } = await client.request("POST /bloom-sstable/stores/{store}/restore", {
         path: { store },
-        body: { key, contentType, valueBase64, ...toTtl(expiresAtMs), snapshot },
+        body: { ...toBatchItem(record), snapshot },
       });
       return getRejectionUnlessPresent(error, target);
     },

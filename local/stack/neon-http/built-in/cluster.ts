@@ -35,7 +35,6 @@ BEGIN
   END IF;
 END $roles$`;
 
-/** The owner of each database. */
 const DATABASE_OWNERS = { local: "local", neondb: "neondb_owner" };
 
 /** Overrides any settings that the user has made for the server or the database. */
