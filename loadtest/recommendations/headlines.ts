@@ -4,6 +4,7 @@
  */
 import { commandText } from "../../local/command-support/install-location.ts";
 import { withArguments } from "../../local/command-support/suggest-command.ts";
+import { formatCount } from "../../shared/kernel/format-count.ts";
 import type { Run } from "../run-file/schema.ts";
 import type { ComparedMetric, Comparison, MetricComparison } from "../statistics/compare.ts";
 import {
@@ -26,7 +27,7 @@ export function trustText(trust: Trust): string {
   const { isTrustworthy, repeats, otherProgramsShare, answers, wrongAnswers, violations } = trust;
   const { failedPatterns, resumed, discarded, unanswered } = trust;
   const loadFacts = [
-    `${repeats} ${repeats === 1 ? "repeat" : "repeats"}`,
+    formatCount(repeats, "repeat"),
     otherProgramsShare === null
       ? "CPU use of other programs unknown"
       : `${percentText(otherProgramsShare)} of the CPU used by other programs`,
@@ -39,16 +40,12 @@ export function trustText(trust: Trust): string {
   ];
   return [
     isTrustworthy ? "Trustworthy" : trust.isDisturbed ? "DISTURBED" : "NOT TRUSTWORTHY",
-    ...(failedPatterns === 0
-      ? []
-      : [`${failedPatterns} ${failedPatterns === 1 ? "pattern" : "patterns"} FAILED`]),
+    ...(failedPatterns === 0 ? [] : [`${formatCount(failedPatterns, "pattern")} FAILED`]),
     // These figures describe the usual loads, which a run of only scenarios lacks.
     ...(repeats === 0 && answers === 0 ? [] : loadFacts),
     ...(violations === 0 ? [] : [`${formatInteger(violations)} failed checks`]),
     ...(resumed === 0 ? [] : [`resumed ${resumed === 1 ? "once" : `${resumed} times`}`]),
-    ...(discarded.length === 0
-      ? []
-      : [`${discarded.length} ${discarded.length === 1 ? "attempt" : "attempts"} discarded`]),
+    ...(discarded.length === 0 ? [] : [`${formatCount(discarded.length, "attempt")} discarded`]),
   ].join(" · ");
 }
 

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import * as z from "zod";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
+import { formatCount } from "../../../shared/kernel/format-count.ts";
 import type { Manifest } from "../../../shared/tooling.ts";
 import type { TransferOptions } from "./export-file.ts";
 import type { MissingSettings } from "./missing-databases.ts";
@@ -167,15 +168,15 @@ function toSafeFileName(name: string): string {
 /** Formats the total record count, followed by one line per tenant. */
 export function formatSummary(files: readonly IndexedFile[]): string {
   const count = (some: readonly IndexedFile[]) =>
-    some.reduce((sum, { records }) => sum + records, 0).toLocaleString("en-US");
+    some.reduce((sum, { records }) => sum + records, 0);
   const lines = [...new Set(files.map(({ tenant }) => tenant))].map((tenant) => {
     const counts = EXPORTABLE_PATTERNS.flatMap((pattern) => {
       const records = count(
         files.filter((one) => one.tenant === tenant && one.pattern === pattern),
       );
-      return records === "0" ? [] : `${pattern} ${records}`;
+      return records === 0 ? [] : `${pattern} ${records.toLocaleString("en-US")}`;
     });
     return `  ${tenant}: ${counts.join("; ") || "nothing"}`;
   });
-  return [`${count(files)} records.`, ...lines].join("\n");
+  return [`${formatCount(count(files), "record")}.`, ...lines].join("\n");
 }

@@ -578,7 +578,7 @@ describe("the backup of a store", () => {
         ),
       );
       return [
-        /(\d+) records were written, and (\d+)/.exec(text)?.slice(1).join(" "),
+        /(\d+) record(?: was|s were) written, and (\d+)/.exec(text)?.slice(1).join(" "),
         calls.join(" "),
       ];
     };
@@ -660,7 +660,7 @@ describe("the backup of a store", () => {
     expect,
   }) => {
     await client.store("a/ü").set("a", 1);
-    expect(command("export", "--store", "a/ü").output).toBe("a=2F=C3=BC.jsonl has 1 records.");
+    expect(command("export", "--store", "a/ü").output).toBe("a=2F=C3=BC.jsonl has 1 record.");
     await client.store("a/ü").clear();
     const { stderr } = spawnCommand("import", "--store", "a=2F=C3=BC");
     expect(stderr).toContain("use --store a=3D2F=3DC3=3DBC");

@@ -1,5 +1,6 @@
 /** @module `npm run export`: exports a pattern's data to a file. */
 
+import { formatCount } from "../../../shared/kernel/format-count.ts";
 import { readCommandLine } from "../../command-support/command-line.ts";
 import { commandText } from "../../command-support/install-location.ts";
 import { exportAll } from "./export-all.ts";
@@ -51,16 +52,14 @@ await runCopy(
       assertIsNewFile(copy.file);
       const result = await withExportLock(copy.file, () => adapter.exportTo(copy));
       const { records, isComplete } = result;
-      const count = records.toLocaleString("en-US");
+      const count = formatCount(records, "record");
       if (result.isComplete && result.gaps)
-        throw new Error(
-          `${copy.file} has ${count} records, but is incomplete. ${result.gaps.join(" ")}`,
-        );
+        throw new Error(`${copy.file} has ${count}, but is incomplete. ${result.gaps.join(" ")}`);
       const emptyResultHint =
         records > 0 || !isComplete
           ? ""
           : " Check for a typo, and that the API key belongs to the tenant that owns the data.";
-      return { isComplete, text: `${copy.file} has ${count} records.${emptyResultHint}` };
+      return { isComplete, text: `${copy.file} has ${count}.${emptyResultHint}` };
     },
   },
 );

@@ -1,6 +1,7 @@
 /** @module Implements `import --all`. */
 
 import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
+import { formatCount, wasOrWere } from "../../../shared/kernel/format-count.ts";
 import {
   type BackupIndex,
   type BackupOptions,
@@ -122,7 +123,7 @@ function describeSkipped(pattern: string, skipped: readonly Source[]): Failure[]
   const count = skipped.filter((one) => one.pattern === pattern).length;
   if (count === 0) return [];
   const unit = pattern === "bloom-sstable" ? "store" : "tenant";
-  const subject = `${count.toLocaleString("en-US")} more ${count === 1 ? `${unit} was` : `${unit}s were`}`;
+  const subject = `${formatCount(count, `more ${unit}`)} ${wasOrWere(count)}`;
   return [
     { pattern, text: `${pattern} is unavailable, so ${subject} not attempted.`, isDown: true },
   ];
@@ -189,12 +190,12 @@ function describeNextStep({ isReplacing, store }: BackupOptions, failures: reado
 }
 
 function formatCounts({ written, kept, merged, expired }: Counts): string {
-  const format = (count: number) => count.toLocaleString("en-US");
+  const format = (count: number) => `${count.toLocaleString("en-US")} ${wasOrWere(count)}`;
   return [
-    `${format(written)} records were written, and ${format(kept)} were left as they were.`,
-    merged > 0 && `${format(merged)} were merged into their boards.`,
+    `${formatCount(written, "record")} ${wasOrWere(written)} written, and ${format(kept)} left as ${kept === 1 ? "it was" : "they were"}.`,
+    merged > 0 && `${format(merged)} merged into ${merged === 1 ? "its board" : "their boards"}.`,
     expired > 0 &&
-      `${format(expired)} were skipped: they have expired, or their window no longer exists.`,
+      `${format(expired)} skipped: ${expired === 1 ? "it has expired, or its" : "they have expired, or their"} window no longer exists.`,
   ]
     .filter(Boolean)
     .join(" ");

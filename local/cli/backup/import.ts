@@ -4,6 +4,7 @@
  */
 
 import { createInterface } from "node:readline";
+import { formatCount, wasOrWere } from "../../../shared/kernel/format-count.ts";
 import { readCommandLine } from "../../command-support/command-line.ts";
 import { commandText } from "../../command-support/install-location.ts";
 import type { BackupOptions } from "./backup-folder.ts";
@@ -111,8 +112,10 @@ await runCopy(
     async one(adapter, copy, { tenants, keyTenant }) {
       const { records, expired, isComplete } = await adapter.importFrom(copy);
       const expiredNotice =
-        expired === 0 ? "" : ` ${expired} were skipped because they have expired.`;
-      const written = `${records.toLocaleString("en-US")} records were written.${expiredNotice}`;
+        expired === 0
+          ? ""
+          : ` ${expired} ${wasOrWere(expired)} skipped because ${expired === 1 ? "it has" : "they have"} expired.`;
+      const written = `${formatCount(records, "record")} ${wasOrWere(records)} written.${expiredNotice}`;
       const notices = otherTenantsNotice(tenants ?? [], keyTenant);
       return { isComplete, text: [written, ...notices].join("\n") };
     },

@@ -1,5 +1,6 @@
 /** @module Reports the lines of an import that overwrite earlier ones. */
 import { asRecord } from "../../../shared/kernel/as-record.ts";
+import { formatCount } from "../../../shared/kernel/format-count.ts";
 import type { Line, PatternAdapter } from "./pattern-adapter.ts";
 
 /** Bounds the memory. In a file with more names, the count is a lower bound. */
@@ -25,10 +26,10 @@ export async function* reportRepeats<Entry, Item extends Line<Entry>>(
     } else if (names.size < NAMES_MAX) names.add(name);
   }
   if (first === undefined) return;
-  const count = `${names.size < NAMES_MAX ? "" : "At least "}${repeats.toLocaleString("en-US")}`;
+  const count = `${names.size < NAMES_MAX ? "" : "At least "}${formatCount(repeats, "row")}`;
   const [noun, remark] =
     "member" in asRecord(first.entry) ? ["member", ", whatever the board's mode"] : ["key", ""];
   log?.(
-    `${count} ${repeats === 1 ? "row" : "rows"} repeated a ${noun}, starting at line ${first.number}. The last row of each ${noun} counts${remark}.`,
+    `${count} repeated a ${noun}, starting at line ${first.number}. The last row of each ${noun} counts${remark}.`,
   );
 }

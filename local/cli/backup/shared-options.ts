@@ -3,6 +3,7 @@
 import { resolve } from "node:path";
 import { invalidAddress } from "../../../shared/client/client.ts";
 import { storedName } from "../../../shared/client/methods/stored-name.ts";
+import { formatCount } from "../../../shared/kernel/format-count.ts";
 import { NAME, PLAIN_NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts";
 import { EXIT_USAGE, UsageError } from "../../command-support/command-error.ts";
 import type { Parsed } from "../../command-support/command-line.ts";
@@ -114,8 +115,7 @@ export async function runCopy(params: CopyArguments, handlers: CopyHandlers): Pr
     process.stderr.write(`${line.split("\n").map(escapeControls).join("\n")}\n`);
   };
   try {
-    const onProgress = (records: number) =>
-      progress.show(`${records.toLocaleString("en-US")} records`);
+    const onProgress = (records: number) => progress.show(formatCount(records, "record"));
     const { isComplete, text } = await runTransfer(params, handlers, {
       log,
       onProgress,
@@ -154,8 +154,7 @@ async function runTransfer(
   const tenants = options.tenant?.split(",") ?? null;
   const conflict = findOptionConflict(command, options);
   if (conflict !== undefined) throw new UsageError(conflict);
-  if (operands.length > 1)
-    throw new UsageError(`Expected one file, got ${operands.length}.`);
+  if (operands.length > 1) throw new UsageError(`Expected one file, got ${operands.length}.`);
   const needsOperator = options.all || tenants !== null;
   const service = locateService(options);
   const target = describeTarget(service);
@@ -314,9 +313,7 @@ function locateService(options: Options): FoundService {
   const key = options.key ?? (target === null ? null : (process.env[KEY_VARIABLE] ?? null));
   const service = findService({ target, key, data });
   if (service.key === "" && URL.canParse(service.url))
-    throw new UsageError(
-      `The API key is missing. Pass it with --key, or set ${KEY_VARIABLE}.`,
-    );
+    throw new UsageError(`The API key is missing. Pass it with --key, or set ${KEY_VARIABLE}.`);
   const invalid = invalidAddress(service);
   if (invalid !== null) {
     const option = invalid.option === "url" ? "--target" : "--key";

@@ -5,6 +5,7 @@
 
 import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
+import { formatCount } from "../../../../shared/kernel/format-count.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Action } from "../../view/action-button.tsx";
 import { Browser } from "../../view/data/browser.tsx";
@@ -12,7 +13,7 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { displayName } from "../../view/data/display-name.ts";
 import { Keys } from "../../view/data/keys.tsx";
-import { Facts, Fold, formatCount, Table } from "../../view/data/layout-parts.tsx";
+import { Facts, Fold, Table } from "../../view/data/layout-parts.tsx";
 import { useScope } from "../../view/data/viewed-target.ts";
 import { formatSize } from "../../view/format.ts";
 import { unwrap } from "../../view/unwrap.ts";

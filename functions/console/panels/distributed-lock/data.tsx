@@ -3,13 +3,14 @@
  * The locks' data view: spaces, holders, waiters and forced releases.
  */
 
+import { formatCount } from "../../../../shared/kernel/format-count.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { checkUnchanged } from "../../view/data/conflicts.ts";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { displayName } from "../../view/data/display-name.ts";
-import { Fold, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
+import { Fold, formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { loadLatest } from "../../view/data/log-tail.ts";
 import { formatDuration } from "../../view/format.ts";
 

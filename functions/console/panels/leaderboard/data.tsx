@@ -5,6 +5,7 @@
 
 import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
+import { formatCount } from "../../../../shared/kernel/format-count.ts";
 import { linkTo } from "../../app/hash-route.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Browser, type ListEntry } from "../../view/data/browser.tsx";
@@ -13,7 +14,7 @@ import { checkUnchanged, describeConflict, throwOnConflict } from "../../view/da
 import { Loaded, type LoadResult } from "../../view/data/data-loader.tsx";
 import { displayName } from "../../view/data/display-name.ts";
 import { parseJsonInput } from "../../view/data/format-value.ts";
-import { Fold, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
+import { Fold, formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { formatDuration } from "../../view/format.ts";
 
 const BOARD = "/leaderboard/boards/{board}";

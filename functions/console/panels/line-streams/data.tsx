@@ -1,13 +1,14 @@
 /** @module The topics and their groups: lag, messages, consumers and dead letters. */
 
 import { useRef } from "preact/hooks";
+import { formatCount } from "../../../../shared/kernel/format-count.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Browser, type ListEntry, type Query } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { displayName } from "../../view/data/display-name.ts";
 import { parseJsonInput } from "../../view/data/format-value.ts";
-import { Facts, Fold, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
+import { Facts, Fold, formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { useScope } from "../../view/data/viewed-target.ts";
 import { formatDuration } from "../../view/format.ts";
 import { DeadLetters } from "./dead-letters.tsx";

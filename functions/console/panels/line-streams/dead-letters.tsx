@@ -2,10 +2,11 @@
 
 import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
+import { formatCount } from "../../../../shared/kernel/format-count.ts";
 import { Command } from "../../view/data/command-button.tsx";
 import { Paged, refresh, scheduleFollowUps } from "../../view/data/data-loader.tsx";
 import { displayName } from "../../view/data/display-name.ts";
-import { formatCount, formatTime, Table, type TableProps } from "../../view/data/layout-parts.tsx";
+import { formatTime, Table, type TableProps } from "../../view/data/layout-parts.tsx";
 import { FoundMessages } from "./found-messages.tsx";
 import { formatPayloadPreview, MESSAGE_COLUMNS } from "./message-columns.tsx";
 import { PAUSE_CAVEAT, type PausableProps } from "./message-commands.tsx";

@@ -2,11 +2,13 @@
  * @module
  * The session store's data view: signed-in users and their devices, with buttons that end sessions.
  */
+
+import { formatCount } from "../../../../shared/kernel/format-count.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
-import { formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
+import { formatTime, Table } from "../../view/data/layout-parts.tsx";
 
 const SESSIONS = "/session-store/users/{userId}/sessions";
 

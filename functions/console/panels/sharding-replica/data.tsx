@@ -4,11 +4,12 @@
  */
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
+import { formatCount } from "../../../../shared/kernel/format-count.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
-import { Fold, formatCount, Table } from "../../view/data/layout-parts.tsx";
+import { Fold, Table } from "../../view/data/layout-parts.tsx";
 import { nameDeadShards } from "./dead-shards.ts";
 import {
   describeLoss,

@@ -104,8 +104,3 @@ export function Fold(props: FoldProps) {
 export function formatTime(atMs: number): string {
   return new Date(atMs).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium" });
 }
-
-/** Formats a count with its noun: "1 message", "1,200 messages". */
-export function formatCount(count: number, noun: string): string {
-  return `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
-}

@@ -1,6 +1,7 @@
 /** @module One value and its actions. A change applies only if the stored value is still the one shown. */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
+import { formatCount } from "../../../../shared/kernel/format-count.ts";
 import { formatDuration } from "../format.ts";
 import { Command } from "./command-button.tsx";
 import type { Field } from "./command-form.tsx";
@@ -8,7 +9,7 @@ import { describeConflict, throwOnConflict } from "./conflicts.ts";
 import type { LoadResult } from "./data-loader.tsx";
 import { formatValue, isEditable, JSON_TOKEN, restoreOriginalFormat } from "./format-value.ts";
 import { attachMetadata, splitMetadata } from "./kv-metadata.ts";
-import { Facts, formatCount, formatTime } from "./layout-parts.tsx";
+import { Facts, formatTime } from "./layout-parts.tsx";
 
 export interface Value {
   readonly bytes: Uint8Array;
