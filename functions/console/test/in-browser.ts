@@ -2,7 +2,8 @@
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import type { Browser, BrowserContext, Page } from "playwright-core";
-import { afterAll, beforeAll } from "vitest";
+import { afterAll, beforeAll, onTestFinished } from "vitest";
+import type { RunningConsole } from "../../../local/cli/console/server.ts";
 import { launchBrowser } from "../../../local/testing/processes/browser.ts";
 import {
   freeBases,
@@ -56,13 +57,24 @@ export function useConsole() {
     return page;
   };
 
+  /** Shows a place in the console that `startConsole` serves, until the test ends. */
+  const showIn = async ({ link }: RunningConsole, place: string) => {
+    const page = await newPage();
+    onTestFinished(() => page.close());
+    page.setDefaultTimeout(WAIT_MS);
+    await page.goto(link);
+    await page.getByRole("region", { name: "Topics" }).waitFor();
+    await page.evaluate(`location.hash = "#/${place}"`);
+    return page;
+  };
+
   const running = {
     get stack() {
       return started.stack;
     },
     output: () => started.output(),
   };
-  return { dataDir, started: running, newProfile, newPage, open };
+  return { dataDir, started: running, newProfile, newPage, open, showIn };
 }
 
 /** Lists the accessibility violations for users of a keyboard or a screen reader. */

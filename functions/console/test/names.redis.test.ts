@@ -1,6 +1,6 @@
 /** @module In a real browser: the data views show and find names as the application writes them. */
 import type { Page } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type RunningConsole, startConsole } from "../../../local/cli/console/server.ts";
 import { type Client, createClient, storedName } from "../../../shared/client/index.ts";
 import { unwrap } from "../view/unwrap.ts";
@@ -56,7 +56,7 @@ async function storeEverywhere(kv: Client): Promise<void> {
 }
 
 describe("names in the console", { tags: "browser" }, () => {
-  const { started, newPage } = useConsole();
+  const { started, showIn } = useConsole();
   let viewer: RunningConsole;
   let kv: Client;
 
@@ -68,16 +68,6 @@ describe("names in the console", { tags: "browser" }, () => {
   });
   afterAll(() => viewer?.close());
 
-  async function show(place: string): Promise<Page> {
-    const page = await newPage();
-    onTestFinished(() => page.close());
-    page.setDefaultTimeout(WAIT_MS);
-    await page.goto(viewer.link);
-    await page.getByRole("region", { name: "Topics" }).waitFor();
-    await page.evaluate(`location.hash = "#/${place}"`);
-    return page;
-  }
-
   const entries = (page: Page, list: string) =>
     page.getByRole("region", { name: list, exact: true }).getByRole("listitem");
 
@@ -86,7 +76,7 @@ describe("names in the console", { tags: "browser" }, () => {
     (await page.locator("main").innerHTML()).replace(/ href="[^"]*"/g, "");
 
   it.for(VIEWS)("are never escaped: $place", async ({ place, lists }) => {
-    const page = await show(place);
+    const page = await showIn(viewer, place);
     for (const list of lists) {
       await entries(page, list).getByRole("link", { name: NAME }).click();
       await page.getByRole("region", { name: `${list}: ${NAME}` }).waitFor();
@@ -117,7 +107,7 @@ describe("names in the console", { tags: "browser" }, () => {
     const start = "全国高等学校対抗春季選手権大会第";
     for (const end of ["一部", "二部"])
       await kv.leaderboard(start + end, { mode: "best" }).submit(end, 1);
-    const page = await show("leaderboard/data");
+    const page = await showIn(viewer, "leaderboard/data");
     const boards = entries(page, "Boards");
     await search(page, "Boards", "全国");
     await page.getByText("2 begin with").waitFor();
@@ -134,14 +124,14 @@ describe("names in the console", { tags: "browser" }, () => {
 
   it("show the start of a cached value's long ID", async () => {
     await kv.cached("注文".repeat(50), () => 1, { ttlMs: 3_600_000 });
-    const page = await show("cache-aside/data/cached");
+    const page = await showIn(viewer, "cache-aside/data/cached");
     await entries(page, "Cached values").getByRole("link", { name: "注文注文注文… (" }).click();
     await page.getByRole("heading", { name: "注文注文注文… (" }).waitFor();
   });
 
   it("find a caller without its kind, until Escape clears the search", async () => {
     for (const user of ["ada", "bob"]) await kv.limiter({ ...LIMIT, name: "inline" }).check(user);
-    const page = await show("rate-limiting/data/inline (gcra, 1 in 1 hour)");
+    const page = await showIn(viewer, "rate-limiting/data/inline (gcra, 1 in 1 hour)");
     await search(page, "Limited callers", "ad");
     await page.getByText("1 begins with “ad”.").waitFor();
     await entries(page, "Limited callers").getByText("user:ada").waitFor();
