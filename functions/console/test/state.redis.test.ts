@@ -123,7 +123,11 @@ describe("the console's state", { tags: "browser" }, () => {
     const tags = page.locator(".opblock-tag");
     await tags.first().waitFor();
     expect(await width()).toBe(340);
-    await page.getByRole("textbox", { name: "Filter by tag, path or summary" }).fill("Submit");
+    const filter = page.getByRole("textbox", { name: "Filter by tag, path or summary" });
+    // The placeholder fits if the same text fits as a value.
+    await filter.fill("Filter by tag, path or summary");
+    expect(await filter.evaluate((input) => input.scrollWidth - input.clientWidth)).toBe(0);
+    await filter.fill("Submit");
     await expect.poll(() => tags.count(), { timeout: WAIT_MS }).toBe(1);
     await page.locator("[data-tag=leaderboard]").click();
     await page.locator(".opblock-summary-control").first().click();
