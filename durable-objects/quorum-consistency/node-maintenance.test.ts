@@ -184,7 +184,7 @@ describe("on the Free plan", () => {
     }
     const id = keeper.begin("repair", "");
     expect(await catchUp()).toEqual(DONE);
-    expect(keeper.operation(id)?.detail).toBe("1 records were brought up to date.");
+    expect(keeper.operation(id)?.detail).toBe("1 record was brought up to date.");
     expect(c?.registers.has("key")).toBe(true);
   });
 });

@@ -461,7 +461,7 @@ export class NodeMaintenance {
       rows.operations.save({
         ...operation,
         moved: endStripe,
-        detail: `${repairedCount} records were brought up to date.`,
+        detail: `${repairedCount} ${repairedCount === 1 ? "record was" : "records were"} brought up to date.`,
       });
       if (endStripe === STRIPES) this.#finishOperation(operation.id);
     }
