@@ -44,7 +44,8 @@ export const runPutGroup = defineScript<
     sinceMs: number,
     mode: PutGroupMode,
     mayEndEarly: number,
-    predecessorAndHeir: string,
+    predecessor: string,
+    heir: string,
   ],
   | {
       readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";

@@ -6,8 +6,8 @@
 -- KEYS[3]    group (hash): the group's config and consumers
 -- KEYS[4]    delayed (sorted set): ids of the delayed messages, by due time
 -- KEYS[5]    messages (hash): the delayed messages by id, see delayed/append-due.lua
--- KEYS[6..]  the partitions' streams, then their marks. With ARGV[11] or a group in ARGV[14], `due` and `held` of each
---            partition follow. With that group, so do its own, and its hash
+-- KEYS[6..]  the partitions' streams, then their marks. With ARGV[11] or ARGV[14], `due` and `held` of each partition
+--            follow. With ARGV[14], so do those of that group, and its hash
 -- ARGV[1]    topic config as cached by the Worker
 -- ARGV[2]    group name
 -- ARGV[3]    revision, chosen by the caller
@@ -24,7 +24,8 @@
 --            replace the stored ones, apart from the start position
 -- ARGV[13]   '1' if the call may end before it creates the group, when the budget does not cover the delayed messages
 --            that are due
--- ARGV[14]   `<group or ''> <consumer>`: a new group inherits its position and pause, and the consumer its messages
+-- ARGV[14]   the group whose position, pending messages and pause a new group takes over, or ''
+-- ARGV[15]   the consumer that gets those messages
 --
 -- Returns { 'created' | 'changed' | 'unchanged' | 'differs' | 'same_revision', revision of its definition or 0,
 --   config }, { 'too_many' } or { 'cut_short' }; or, without any change, { 'stale', topic } or
@@ -57,7 +58,8 @@ local restored_at_ms = tonumber(ARGV[11])
 local keeps_existing = ARGV[12] == 'keep'
 local is_own = ARGV[12] == 'own'
 local may_end_early = ARGV[13] == '1'
-local predecessor, heir = string.match(ARGV[14], '^(%S*) (%S+)$')
+local predecessor = ARGV[14]
+local heir = ARGV[15]
 local last_stream = 5 + partitions
 local last_mark = last_stream + partitions
 
