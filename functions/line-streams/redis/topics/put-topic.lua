@@ -69,6 +69,9 @@ if config then
   -- Removing limits takes a higher revision, so a first one without limits leaves them, their revision and their owner.
   if requested_revision == 1 and limits == '- -' and old_limits ~= limits then
     limits, is_newer, was_owned = old_limits, false, false
+  elseif requested_revision == 1 and defined_revision == '1' and old_limits == '- -' and declared == '' then
+    -- Nor does it block limits that arrive after it, unless the topic retains all messages (topic-config.ts).
+    is_newer = is_newer or string.sub(head, 3, 3) == '.'
   end
   if mode == 'keep' or not is_newer and requested_revision > 0 and requested_revision < tonumber(defined_revision) then
     result = 'unchanged'
