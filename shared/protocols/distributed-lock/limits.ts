@@ -1,3 +1,8 @@
+/**
+ * @module
+ * The limits of one lock space.
+ */
+
 /** The longest lease without a heartbeat. */
 export const TTL_MS_MAX = 300_000;
 
