@@ -1,13 +1,17 @@
-import { beforeEach, expect, it } from "vitest";
-import { declaredGroups } from "../../../shared/config/consumer-groups.ts";
+import { afterEach, beforeEach, expect, it } from "vitest";
+import { declaredGroups, declaredPartitions } from "../../../shared/config/consumer-groups.ts";
 import { declaredConsumers, latestHandler, registerConsumers } from "./registry.ts";
 
 const handle = () => {};
 
-beforeEach(() => {
+// Test files share these maps.
+function clearRegistry() {
   declaredGroups.clear();
+  declaredPartitions.clear();
   declaredConsumers.clear();
-});
+}
+beforeEach(clearRegistry);
+afterEach(clearRegistry);
 
 it("merges the groups and settings of all arguments and calls", () => {
   registerConsumers([{ t: { a: handle } }, { t: { retentionMs: 5, b: handle } }], true);
