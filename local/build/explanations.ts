@@ -1,8 +1,7 @@
 /**
  * @module
  * Reads the comments from which the manual's tables of errors, alerts and faults are generated. Their links start at
- * the repository's root. They are line comments because the build strips those, whereas doc comments would reach users'
- * bundles.
+ * the repository's root.
  */
 import { globSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
