@@ -220,7 +220,10 @@ export function topicRevisionConflict(
 ): ProblemDetails {
   const errors = limitDifferences(present, requested).map((field) => ({
     at: `body.${field}`,
-    message: `is ${present[field]} on the topic`,
+    message:
+      present[field] === null
+        ? "is not set on the topic, so omit it"
+        : `is ${present[field]} on the topic`,
   }));
   return sameRevision(`topic "${topic}"`, present, errors);
 }
