@@ -6,6 +6,7 @@
 import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import { readCommandLine } from "../command-support/command-line.ts";
+import { ensureRedisServer } from "../stack/dependencies/redis-server.ts";
 import { readRepositoryFile, repositoryPaths } from "./rules/repository-files.ts";
 import { runSteps, type Step } from "./runner/run-steps.ts";
 
@@ -96,6 +97,8 @@ const torture = (pattern: string): Step => ({
     String(options.minutes),
   ],
 });
+
+if (!(await ensureRedisServer((line) => process.stdout.write(`${line}\n`)))) process.exit(1);
 
 process.exitCode = await runSteps([
   tests("frameworks", ["test/frameworks/"], { FRAMEWORKS: "all" }),
