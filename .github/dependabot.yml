@@ -15,10 +15,10 @@ updates:
         dependency-type: development
         update-types: [minor, patch]
     ignore:
-      # Their next major versions drop Node 20, on which init and doctor must run.
-      - dependency-name: "@babel/*"
+      # A new major version of Postgres cannot open the data folders of this one.
+      - dependency-name: embedded-postgres
         update-types: ["version-update:semver-major"]
-      - dependency-name: hono
+      - dependency-name: hono-4
         update-types: ["version-update:semver-major"]
   - package-ecosystem: npm
     directory: /local/build/api-reference

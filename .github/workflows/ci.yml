@@ -30,7 +30,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      # The oldest supported version. npm install brings the version that the project runs on.
+      # The oldest version that can set up a clone. npm install brings Node 26, which the project runs on.
       - uses: actions/setup-node@v6
         with:
           node-version: 20

@@ -15,5 +15,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.topic }} {{ $labels.group }} (tenant {{ $labels.tenant }}) has {{ $value }} dead letters'
+          summary: "{{ $labels.topic }} {{ $labels.group }} (tenant {{ $labels.tenant }}) has {{ $value }} dead letters"
           description: Fix the handler, then redrive or discard them.

@@ -66,7 +66,7 @@ export async function verify(
       const detail = "the bloom filter is damaged; nothing is lost, but reads are slower";
       corrupt.push({ table: table.id, block: null, detail });
     }
-    for (let position = 0; position < index.blockCount; ) {
+    for (let position = 0; position < index.blockCount;) {
       await pause();
       for (const block of await reader.span(table, index, position, SPAN_BYTES)) {
         if (block instanceof Corrupt) corrupt.push(block.place);

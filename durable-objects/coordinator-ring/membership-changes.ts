@@ -20,11 +20,7 @@ export interface Operation {
 }
 
 export type RejectionCode =
-  | "operation_running"
-  | "already_member"
-  | "unknown_node"
-  | "would_lose_quorum"
-  | "not_started";
+  "operation_running" | "already_member" | "unknown_node" | "would_lose_quorum" | "not_started";
 
 export interface Rejection {
   readonly kind: "refused";

@@ -51,8 +51,7 @@ export interface DirectoryDeps {
 
 /** `data_lost`: some slots have no owner. An operator must accept the loss before they are served as empty. */
 export type MapReply =
-  | { readonly kind: "map"; readonly map: ShardMap }
-  | { readonly kind: "data_lost" };
+  { readonly kind: "map"; readonly map: ShardMap } | { readonly kind: "data_lost" };
 
 /** The shard map, and the migration in progress. */
 export interface Overview {

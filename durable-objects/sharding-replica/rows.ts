@@ -18,13 +18,7 @@ import type { Sql } from "../sql.ts";
  * - `switched`: the map names the target; the source still has its copy.
  */
 export type MoveStep =
-  | "planned"
-  | "copying"
-  | "copied"
-  | "verified"
-  | "switching"
-  | "handing_over"
-  | "switched";
+  "planned" | "copying" | "copied" | "verified" | "switching" | "handing_over" | "switched";
 
 /** Whether the slot is in the middle of its cutover, during which both shards may reject it. */
 export function isInCutover({ step }: Pick<Move, "step">): boolean {

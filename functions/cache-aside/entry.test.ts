@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { type CacheEntry, decodeEntry, encodeEntry } from "./entry.ts";
 
@@ -13,8 +13,8 @@ const entries: fc.Arbitrary<CacheEntry> = fc.record({
 });
 
 describe("entry", () => {
-  it("survives encoding and decoding unchanged", ({ expect }) => {
-    fc.assert(
+  it("survives encoding and decoding unchanged", async ({ expect }) => {
+    await fc.assert(
       fc.property(entries, (entry) => {
         expect(decodeEntry(encodeEntry(entry))).toEqual(entry);
       }),
@@ -32,7 +32,7 @@ describe("entry", () => {
     expect(decodeEntry(encodeEntry(entry))).toEqual(entry);
   });
 
-  it("decodes to null for any other format", ({ expect }) => {
+  it("decodes to null for any other format", async ({ expect }) => {
     const foreign = [
       "",
       "1",
@@ -43,7 +43,7 @@ describe("entry", () => {
       '{"a":1}\n',
     ];
     expect(foreign.map(decodeEntry)).toEqual(foreign.map(() => null));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         if (!text.startsWith("1 ")) expect(decodeEntry(text)).toBeNull();
       }),

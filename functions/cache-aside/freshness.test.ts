@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import type { CacheEntry } from "./entry.ts";
 import {
@@ -40,8 +40,8 @@ describe("freshness of an item", () => {
     expect(classifyFreshness({ ...item, loadMs: 0 }, 999, () => 0.999_999)).toBe("fresh");
   });
 
-  it("is refreshed early more often as it nears expiry", ({ expect }) => {
-    fc.assert(
+  it("is refreshed early more often as it nears expiry", async ({ expect }) => {
+    await fc.assert(
       fc.property(
         fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),
         fc.nat(999),
@@ -64,10 +64,10 @@ describe("freshness of a missing item", () => {
 });
 
 describe("lifetime", () => {
-  it("varies by at most the jitter, and Redis keeps the entry for as long as it may be served", ({
+  it("varies by at most the jitter, and Redis keeps the entry for as long as it may be served", async ({
     expect,
   }) => {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.boolean(), fc.double({ min: 0, max: 1, noNaN: true }), (isAbsent, chance) => {
         const meanMs = isAbsent ? ABSENT_FRESH_MS : FRESH_MS;
         const { freshMs, retentionMs } = pickLifetime(isAbsent, () => chance);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { createReadLimit } from "./postgres-read-limit.ts";
 
@@ -18,9 +18,9 @@ describe("the Postgres read limit", () => {
     expect(readLimit.enter(100, 200)).not.toBeNull();
   });
 
-  it("never admits more requests than its limit", ({ expect }) => {
+  it("never admits more requests than its limit", async ({ expect }) => {
     const moves = fc.array(fc.oneof(fc.constant("enter"), fc.nat(20)), { maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 5 }), moves, (places, steps) => {
         const readLimit = createReadLimit(places);
         const inside = new Set<number>();

@@ -9,8 +9,7 @@ import { type ItemWrites, type RowResult, writeItems } from "./postgres/write-ma
 import { confirmInvalidation, invalidate, type WriteContext, withTimeToWake } from "./write.ts";
 
 export type ManyWriteResult =
-  | Exclude<RowResult, { readonly kind: "expired" }>
-  | { readonly kind: "invalidation_pending" };
+  Exclude<RowResult, { readonly kind: "expired" }> | { readonly kind: "invalidation_pending" };
 
 /** Returns one result for each item, in order. */
 export async function writeMany(

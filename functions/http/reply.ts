@@ -7,12 +7,7 @@ import type { ErrorReply } from "./problems/problem.ts";
 export type Reply = JsonReply | OtherReply;
 
 export type OtherReply =
-  | TextReply
-  | ContentReply
-  | EmptyReply
-  | EventsReply
-  | LateReply
-  | ErrorReply;
+  TextReply | ContentReply | EmptyReply | EventsReply | LateReply | ErrorReply;
 
 export type ReplyHeaders = Readonly<Record<string, string>>;
 

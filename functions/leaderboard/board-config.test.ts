@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { MalformedReply } from "../../shared/redis/reply.ts";
 import {
@@ -23,8 +23,8 @@ const someDefinition = fc.record({
 });
 
 describe("board configuration", () => {
-  it("reads back every definition from its text", ({ expect }) => {
-    fc.assert(
+  it("reads back every definition from its text", async ({ expect }) => {
+    await fc.assert(
       fc.property(someDefinition, fc.nat(), (definition, createdAtMs) => {
         const text = `r-1 ${createdAtMs} ${encodeDefinition(definition)}`;
         expect(parseBoard(text)).toEqual({ ...definition, revision: "r-1", createdAtMs, text });

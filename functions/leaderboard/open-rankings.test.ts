@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import {
   chosenRankingId,
@@ -40,8 +40,8 @@ describe("rankings of a board", () => {
     expect(chosen("daily", "current")).toBeNull();
   });
 
-  it("are all in the list that is cleared with a board", ({ expect }) => {
-    fc.assert(
+  it("are all in the list that is cleared with a board", async ({ expect }) => {
+    await fc.assert(
       fc.property(fc.subarray([...WINDOWS]), fc.integer({ min: 0, max: 73_000 }), (windows, on) => {
         const kept = openRankings({ windows }, on).map(({ id }) => id);
         const every = everyRankingId(on);

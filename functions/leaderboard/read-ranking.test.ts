@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { compareElements } from "./read-ranking.ts";
 
 describe("members with equal scores", () => {
-  it("are in the order of their UTF-8 bytes, as in Redis", ({ expect }) => {
+  it("are in the order of their UTF-8 bytes, as in Redis", async ({ expect }) => {
     const text = fc.string({ unit: fc.constantFrom("a", "b", "é", "\uffee", "📱", "🚗") });
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (a, b) => {
         const order = compareElements(
           { element: a, storedScore: 1 },

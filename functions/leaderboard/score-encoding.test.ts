@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { flipForOrder, isScore, SCORE_MAX } from "./score-encoding.ts";
 
@@ -12,9 +12,11 @@ describe("scores", () => {
     expect(refused).toEqual(refused.map(() => false));
   });
 
-  it("are stored so that the better one is lower, and are read back unchanged", ({ expect }) => {
+  it("are stored so that the better one is lower, and are read back unchanged", async ({
+    expect,
+  }) => {
     const score = fc.maxSafeInteger();
-    fc.assert(
+    await fc.assert(
       fc.property(score, score, (a, b) => {
         expect(flipForOrder(a, "desc") < flipForOrder(b, "desc")).toBe(a > b);
         expect(flipForOrder(a, "asc") < flipForOrder(b, "asc")).toBe(a < b);

@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { SCORE_MAX } from "./score-encoding.ts";
 import { encodeMetadata, METADATA_BYTES_MAX, validateSubmission } from "./submission.ts";
 
 describe("metadata", () => {
-  it("is kept as the JSON text of the value", ({ expect }) => {
-    fc.assert(
+  it("is kept as the JSON text of the value", async ({ expect }) => {
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 3 }), (value) => {
         const given: unknown = JSON.parse(JSON.stringify(value));
         const text = JSON.stringify(given);

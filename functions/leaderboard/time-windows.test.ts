@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { getPeriod, getPreviousPeriod, toDay, WINDOWS, type Window } from "./time-windows.ts";
 
@@ -32,8 +32,8 @@ describe("periods of windows", () => {
     expect(ends).toEqual(expected);
   });
 
-  it("covers every day exactly once, without gaps", ({ expect }) => {
-    fc.assert(
+  it("covers every day exactly once, without gaps", async ({ expect }) => {
+    await fc.assert(
       fc.property(fc.constantFrom(...WINDOWS), someDay, (window, day) => {
         const [today, tomorrow] = [getPeriod(window, day), getPeriod(window, day + 1)];
         if (tomorrow.id === today.id) expect(tomorrow).toEqual(today);
@@ -42,11 +42,11 @@ describe("periods of windows", () => {
     );
   });
 
-  it("ends when the next period begins", ({ expect }) => {
+  it("ends when the next period begins", async ({ expect }) => {
     const ends = WINDOWS.map((window) => getPeriod(window, at("2026-12-31")).endsAtMs);
     const expected = ["2027-01-01", "2027-01-04", "2027-01-01"].map((text) => Date.parse(text));
     expect(ends).toEqual(expected);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...WINDOWS), someDay, (window, day) => {
         const { id, endsAtMs } = getPeriod(window, day);
         expect(getPreviousPeriod(window, toDay(endsAtMs)).id).toBe(id);
@@ -54,8 +54,8 @@ describe("periods of windows", () => {
     );
   });
 
-  it("expires when the next period ends", ({ expect }) => {
-    fc.assert(
+  it("expires when the next period ends", async ({ expect }) => {
+    await fc.assert(
       fc.property(fc.constantFrom(...WINDOWS), someDay, (window, day) => {
         const present = getPeriod(window, day);
         const end = toDay(getPreviousPeriod(window, day).expiresAtMs);

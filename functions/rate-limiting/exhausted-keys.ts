@@ -80,7 +80,7 @@ export async function takeTurn(context: LimiterContext, pending: PendingCheck): 
     const pollMs = Math.max(POLL_MS_MIN, Math.ceil(roundTripMs / POLLS_PER_TRIP));
     const reservedMs = Math.max(RESERVED_TRIPS * roundTripMs, pending.budgetMs / 2);
     const waitMsMax = Math.min(overdueMs, pending.budgetMs - reservedMs);
-    for (let waitedMs = 0; waitedMs < waitMsMax; ) {
+    for (let waitedMs = 0; waitedMs < waitMsMax;) {
       dropSentBefore(key, clock() - overdueMs);
       if (key.inFlight.size < checksRegained(key.latest, pending.checks, clock())) break;
       const dueAtMs = clock() + pollMs;

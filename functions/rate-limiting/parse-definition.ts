@@ -22,14 +22,7 @@ import { roundUp } from "./round-up.ts";
 export const SETTING_MAX = 999_999_999_999_999;
 
 type Setting =
-  | "algorithm"
-  | "limit"
-  | "windowMs"
-  | "burst"
-  | "period"
-  | "timeZone"
-  | "resetDay"
-  | "onError";
+  "algorithm" | "limit" | "windowMs" | "burst" | "period" | "timeZone" | "resetDay" | "onError";
 
 /** A definition that has not been validated. It may come from JavaScript or from `env`. */
 export type DefinitionInput = { readonly [Name in Setting]?: unknown };

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { SETTING_MAX } from "./parse-definition.ts";
 import {
@@ -13,8 +13,8 @@ import {
 const units = fc.integer({ min: 1, max: SETTING_MAX });
 
 describe("the stored text of a policy", () => {
-  it("is read back unchanged", ({ expect }) => {
-    fc.assert(
+  it("is read back unchanged", async ({ expect }) => {
+    await fc.assert(
       fc.property(
         fc.record({
           algorithm: fc.constantFrom(...ALGORITHMS),

@@ -1,5 +1,5 @@
 import { createHmac } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import {
   cookieContext,
@@ -43,8 +43,8 @@ describe("a cookie", () => {
     expect(open(INSTANCE, K1.secret)).toEqual(COOKIE);
   });
 
-  it("round-trips, whatever names it contains", ({ expect }) => {
-    fc.assert(
+  it("round-trips, whatever names it contains", async ({ expect }) => {
+    await fc.assert(
       fc.property(anyCookie, (cookie) => {
         const sealed = encodeSignedCookie(cookie, INSTANCE, K1);
         expect(verifyCookie(sealed, { instance: INSTANCE, secrets: [K2, K1] })).toEqual(cookie);
@@ -190,8 +190,8 @@ describe("a Cookie header", () => {
     expect(opened).toHaveLength(8);
   });
 
-  it("yields the original cookie, however it was encoded in transit", ({ expect }) => {
-    fc.assert(
+  it("yields the original cookie, however it was encoded in transit", async ({ expect }) => {
+    await fc.assert(
       fc.property(anyCookie, (cookie) => {
         const sealed = encodeSignedCookie(cookie, INSTANCE, K1);
         for (const sent of [

@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { sizeBytes } from "./changes.ts";
 import { encodeFields, fieldJson } from "./fields.ts";
 
 describe("fields", () => {
-  it("are decoded to the same JSON values, whatever their names", ({ expect }) => {
-    fc.assert(
+  it("are decoded to the same JSON values, whatever their names", async ({ expect }) => {
+    await fc.assert(
       fc.property(fc.dictionary(fc.string(), fc.jsonValue()), (values) => {
         const encoded = encodeFields(Object.entries(values));
         if (encoded.kind !== "fields") throw new Error(encoded.kind);

@@ -84,8 +84,7 @@ const runRead = defineScript<
 });
 
 export type ReadSessionResult =
-  | ({ readonly kind: "session"; readonly session: Session } & SuccessorCookie)
-  | NoSession;
+  ({ readonly kind: "session"; readonly session: Session } & SuccessorCookie) | NoSession;
 
 /**
  * Reads a session in one round trip. Once a tenth of the idle timeout has passed, it also renews the session after the

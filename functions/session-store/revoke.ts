@@ -69,8 +69,7 @@ export async function endSessions(
  * If the caller sent a cookie from before a rotation, `cookie` is its replacement, and the session's only valid cookie.
  */
 export type EndOthersResult =
-  | ({ readonly kind: "ended"; readonly ended: number } & SuccessorCookie)
-  | NoSession;
+  ({ readonly kind: "ended"; readonly ended: number } & SuccessorCookie) | NoSession;
 
 /** Ends every session of the user but the caller's, in one round trip. */
 export async function endOtherSessions(

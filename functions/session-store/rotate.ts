@@ -82,9 +82,7 @@ export const ROTATION_REASONS = ["login", "periodic"] as const;
 export type RotationReason = (typeof ROTATION_REASONS)[number];
 
 export type RotateResult =
-  | (Lifetime & { readonly kind: "rotated"; readonly cookie: string })
-  | NoSession
-  | UnknownSecret;
+  (Lifetime & { readonly kind: "rotated"; readonly cookie: string }) | NoSession | UnknownSecret;
 
 /** Rotates the token in one round trip, and returns the new cookie. */
 export async function rotateSession(

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { SEQUENCES_PER_MS } from "../../shared/protocols/sharding-replica/sequence.ts";
 import { STRIPES } from "../../shared/protocols/sharding-replica/shard-map.ts";
@@ -21,10 +21,10 @@ function sessionOf(sights: readonly { incarnation: number; stripe: number; seque
 }
 
 describe("Session", () => {
-  it("never requires less than it has seen, even after it was serialized and parsed", ({
+  it("never requires less than it has seen, even after it was serialized and parsed", async ({
     expect,
   }) => {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(sight, { maxLength: 2_000 }), fc.nat(), (sights, epoch) => {
         const session = sessionOf(sights);
         session.servedBy(epoch);
@@ -100,12 +100,12 @@ describe("Session", () => {
     expect(parseSession(session.toString())?.isOver(behind)).toBe(false);
   });
 
-  it("is parsed only from a valid token", ({ expect }) => {
+  it("is parsed only from a valid token", async ({ expect }) => {
     const text = sessionOf([{ incarnation: 1, stripe: 0, sequence: NOW }]).toString();
     for (const broken of ["", "A", "%", text.slice(0, -2), `${text}AAAA`, "x".repeat(3_000)]) {
       expect(parseSession(broken), broken).toBeNull();
     }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.base64String(), (text) => {
         const session = parseSession(text);
         if (session !== null) expect(parseSession(session.toString())).not.toBeNull();

@@ -32,7 +32,7 @@ export async function timeInterleaved(
   };
   await Promise.all([sides.old.prepare?.(), sides.new.prepare?.()]);
   const rounds: Timing[] = [];
-  for (let endMs = Number.POSITIVE_INFINITY; clock() < endMs; ) {
+  for (let endMs = Number.POSITIVE_INFINITY; clock() < endMs;) {
     throwIfStopped(signal);
     // Each side runs once after itself and once after the other side, whose background work may still be running.
     const firstMs = await timeOnce(sides.old);

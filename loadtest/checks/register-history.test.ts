@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import type { Observation, ObservedInterval } from "../protocol/k6-output.ts";
 import { checkRegisters } from "./register-history.ts";
@@ -57,7 +57,7 @@ describe("linearizability of registers", () => {
     expect(checkRegisters([{ startMs: 0, endMs: 1, history: [] }], true)).toBeNull();
   });
 
-  it("reports no violation caused only by rounding to milliseconds", ({ expect }) => {
+  it("reports no violation caused only by rounding to milliseconds", async ({ expect }) => {
     const request = fc.record({
       isWrite: fc.boolean(),
       key: fc.constantFrom("a", "b"),
@@ -65,7 +65,7 @@ describe("linearizability of registers", () => {
       lastsMs: fc.double({ min: 0, max: 3, noNaN: true }),
       effect: fc.double({ min: 0, max: 1, noNaN: true }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(request, { maxLength: 60 }), (requests) => {
         const holds = new Map<string, number>();
         const history = requests

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import type { ConsistencyLevel } from "../protocol/journey-meta.ts";
 import type { Observation, ObservedInterval } from "../protocol/k6-output.ts";
@@ -91,10 +91,10 @@ describe("freshness of reads", () => {
     expect(checkHistory([{ startMs: 0, endMs: 1, history: [] }], "fresh", true)).toBeNull();
   });
 
-  it("agrees with a brute-force comparison of reads and writes on random histories", ({
+  it("agrees with a brute-force comparison of reads and writes on random histories", async ({
     expect,
   }) => {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 25 }), (drawn) => {
         const stale = drawn.some(
           (read) =>
@@ -143,8 +143,10 @@ describe("linearizability", () => {
     expect(violations(early, true, "fresh")).toEqual([]);
   });
 
-  it("agrees with a brute-force comparison of all operations on random histories", ({ expect }) => {
-    fc.assert(
+  it("agrees with a brute-force comparison of all operations on random histories", async ({
+    expect,
+  }) => {
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 25 }), (drawn) => {
         const disordered = drawn.some((later) =>
           drawn.some(

@@ -227,7 +227,7 @@ function drain(service: Client, run: Run, name: "work" | "audit"): DeliveredMess
   const consumer = "teardown";
   const { poll, ack, leave } = group(run, name, consumer);
   const drained: DeliveredMessage[] = [];
-  for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX; ) {
+  for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX;) {
     const [polled] = service.sendAll([poll({ consumer, max: DRAIN_BATCH_SIZE, waitMs: 0 })]);
     const messages = parseMessages(polled?.json());
     if (messages === null || (messages.length === 0 && !polled?.isRetry)) break;

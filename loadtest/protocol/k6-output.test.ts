@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import {
   countsLine,
@@ -34,8 +34,8 @@ const record: fc.Arbitrary<RequestRecord> = fc.record({
 });
 
 describe("k6 output lines", () => {
-  it("round-trips every request", ({ expect }) => {
-    fc.assert(
+  it("round-trips every request", async ({ expect }) => {
+    await fc.assert(
       fc.property(record, (written) => {
         expect(parseOutput(requestLine(written)).records).toEqual([written]);
       }),

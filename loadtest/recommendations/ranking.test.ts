@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { PATTERNS } from "../../shared/patterns.ts";
 import type { BetterDirection, Estimate } from "../statistics/interval.ts";
@@ -23,16 +23,16 @@ const computeRanks = (list: readonly Candidate[], by: BetterDirection) =>
   new Map(rank(list, by).map((one) => [one.pattern, one.rank]));
 
 describe("ranking", () => {
-  it("does not depend on the order of the candidates", ({ expect }) => {
-    fc.assert(
+  it("does not depend on the order of the candidates", async ({ expect }) => {
+    await fc.assert(
       fc.property(candidates, better, (list, by) => {
         expect(rank(list.toReversed(), by)).toEqual(rank(list, by));
       }),
     );
   });
 
-  it("swaps two ranks if their measurements are swapped", ({ expect }) => {
-    fc.assert(
+  it("swaps two ranks if their measurements are swapped", async ({ expect }) => {
+    await fc.assert(
       fc.property(candidates, better, fc.nat(), fc.nat(), (list, by, first, second) => {
         const [a, b] = [list[first % list.length], list[second % list.length]];
         if (!a || !b) return;
@@ -54,8 +54,10 @@ describe("ranking", () => {
     );
   });
 
-  it("gives the first rank to the best candidate and to all that overlap with it", ({ expect }) => {
-    fc.assert(
+  it("gives the first rank to the best candidate and to all that overlap with it", async ({
+    expect,
+  }) => {
+    await fc.assert(
       fc.property(candidates, (list) => {
         const leastHigh = Math.min(...list.map((one) => one.estimate.high));
         for (const one of rank(list, "lower")) {
@@ -65,8 +67,8 @@ describe("ranking", () => {
     );
   });
 
-  it("never ranks a candidate above one that is significantly better", ({ expect }) => {
-    fc.assert(
+  it("never ranks a candidate above one that is significantly better", async ({ expect }) => {
+    await fc.assert(
       fc.property(candidates, (list) => {
         const ranked = rank(list, "higher");
         for (const a of ranked) {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { ascending, hasEnoughSamples, mean, median, quantile } from "./quantile.ts";
 
@@ -13,8 +13,8 @@ function bruteForce(list: readonly number[], p: number): number {
 }
 
 describe("quantile", () => {
-  it("matches a literal implementation of the definition on random values", ({ expect }) => {
-    fc.assert(
+  it("matches a literal implementation of the definition on random values", async ({ expect }) => {
+    await fc.assert(
       fc.property(values, fc.constantFrom(0.5, 0.9, 0.95, 0.99, 0.999, 1), (list, p) => {
         expect(quantile(ascending(list), p)).toBe(bruteForce(list, p));
       }),

@@ -1,7 +1,7 @@
 /**
  * @module
  * Builds `dist/` when a package manager installs this project from git, and does nothing in a checkout. It is plain
- * JavaScript because it must also run without Node 24.
+ * JavaScript because it must also run on a Node that cannot run TypeScript.
  *
  * Yarn 1 builds only packages with a `prepare` script, but npm warns about such a script in a tarball. `prepack`
  * therefore removes it, and `postpack` restores it as the last script.

@@ -33,7 +33,7 @@ const LONG_RUNS = {
 const { options } = readCommandLine({
   usage: "npm run nightly",
   summary:
-    "Runs tests for hours: real frameworks, generated clients, slow runbooks, migration tools, Hono 5, simulations, checkers, long runs and real faults.",
+    "Runs tests for hours: real frameworks, generated clients, slow runbooks, migration tools, Hono 4, simulations, checkers, long runs and real faults.",
   options: {
     seeds: { kind: "number", value: "N", default: 10_000, help: "seeds for each simulation" },
     minutes: {
@@ -115,7 +115,7 @@ process.exitCode = await runSteps([
       join(ROOT, "local/stack/neon-http/test/tools.sh"),
     ],
   },
-  tests("Hono 5", honoTests, { HONO: "5" }),
+  tests("Hono 4", honoTests, { HONO: "4" }),
   tests("properties", testsWith(["fast-check"]), { PROPERTY_SEED: String(randomInt(2 ** 31)) }),
   tests("checkers", [CHECKERS], { SEEDS: String(HISTORIES) }),
   tests("simulations", simulations, { SEEDS: String(options.seeds) }),

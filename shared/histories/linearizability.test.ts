@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import type { Operation } from "./history.ts";
 import { checkLinearizable } from "./linearizability.ts";
@@ -72,36 +72,40 @@ const found = (value: string, from: number, to: number): StoreOperation => ({
 });
 
 describe("a check of any model", () => {
-  it(`agrees with trying every order, on ${SEEDS} random histories`, COMPARING, ({ expect }) => {
-    let violations = 0;
-    const calls = fc.array(storeCall({ span: 20, wrong: 2 }), {
-      minLength: 4,
-      maxLength: 7,
-      size: "max",
-    });
-    fc.assert(
-      fc.property(calls, (drawn) => {
-        const history = simulateStore(drawn);
-        const verdict = checkLinearizable(registerModel, history, STEPS);
-        expect(verdict.kind).toBe(fits(history) ? "linearizable" : "violation");
-        if (verdict.kind !== "violation") return;
-        violations += 1;
-        expect(fits(verdict.operations)).toBe(false);
-      }),
-      { numRuns: SEEDS },
-    );
-    expect(violations / SEEDS).toBeGreaterThan(0.2);
-    expect(violations / SEEDS).toBeLessThan(0.8);
-  });
+  it(
+    `agrees with trying every order, on ${SEEDS} random histories`,
+    COMPARING,
+    async ({ expect }) => {
+      let violations = 0;
+      const calls = fc.array(storeCall({ span: 20, wrong: 2 }), {
+        minLength: 4,
+        maxLength: 7,
+        size: "max",
+      });
+      await fc.assert(
+        fc.property(calls, (drawn) => {
+          const history = simulateStore(drawn);
+          const verdict = checkLinearizable(registerModel, history, STEPS);
+          expect(verdict.kind).toBe(fits(history) ? "linearizable" : "violation");
+          if (verdict.kind !== "violation") return;
+          violations += 1;
+          expect(fits(verdict.operations)).toBe(false);
+        }),
+        { numRuns: SEEDS },
+      );
+      expect(violations / SEEDS).toBeGreaterThan(0.2);
+      expect(violations / SEEDS).toBeLessThan(0.8);
+    },
+  );
 
-  it("reports no violation for a correct store", ({ expect }) => {
+  it("reports no violation for a correct store", async ({ expect }) => {
     const calls = fc.array(storeCall({ span: 200, wrong: 0 }), {
       minLength: 50,
       maxLength: 100,
       size: "max",
     });
     let undecided = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(calls, (drawn) => {
         const { kind } = checkLinearizable(registerModel, simulateStore(drawn), STEPS);
         expect(kind).not.toBe("violation");
@@ -112,13 +116,13 @@ describe("a check of any model", () => {
     expect(undecided).toBeLessThanOrEqual(2);
   });
 
-  it("agrees with the register check on longer histories", ({ expect }) => {
+  it("agrees with the register check on longer histories", async ({ expect }) => {
     const kinds = new Set<string>();
     const call = fc.tuple(workingCall, fc.nat({ max: 100 })).map(([working, side]) => ({
       ...working,
       isWrong: side === 0,
     }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(call, { minLength: 100, maxLength: 300, size: "max" }), (calls) => {
         const history = simulate(calls);
         const { kind } = checkRegister(history);
@@ -129,13 +133,13 @@ describe("a check of any model", () => {
     expect([...kinds].toSorted()).toEqual(["linearizable", "violation"]);
   });
 
-  it("gives the same result for a model without `trace`, only more slowly", ({ expect }) => {
+  it("gives the same result for a model without `trace`, only more slowly", async ({ expect }) => {
     const { initial, step, key } = registerModel;
     const call = fc.tuple(workingCall, fc.nat({ max: 8 })).map(([working, side]) => ({
       ...working,
       isWrong: side === 0,
     }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(call, { minLength: 5, maxLength: 30, size: "max" }), (calls) => {
         const history = simulate(calls);
         const { kind } = checkRegister(history);
@@ -212,8 +216,8 @@ describe("a check of any model", () => {
     expect(checkLinearizable(registerModel, both.slice(0, -1), STEPS).kind).toBe("linearizable");
   });
 
-  it("finds the few contradicting calls among thousands", ({ expect }) => {
-    const calls = fc.sample(workingCall, { numRuns: 3_000, seed: 1 });
+  it("finds the few contradicting calls among thousands", async ({ expect }) => {
+    const calls = await fc.sample(workingCall, { numRuns: 3_000, seed: 1 });
     const history = simulate(calls.map((call) => ({ ...call, client: call.client % 5, key: 0 })));
     const late = history.reduce((last, { ended }) => Math.max(last, ended?.at ?? 0), 0);
     const stale = { ...found("0", late + 1, late + 2), key: "k0" };

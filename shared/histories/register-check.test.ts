@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import {
   checkRegister,
@@ -142,24 +142,28 @@ describe("a check of registers", () => {
     expect(() => checkRegister(twice)).toThrow("two writes have the value 1");
   });
 
-  it(`agrees with trying every order, on ${SEEDS} random histories`, COMPARING, ({ expect }) => {
-    let violations = 0;
-    fc.assert(
-      fc.property(anyHistory, (history) => {
-        const verdict = checkRegister(history);
-        expect(verdict.kind === "linearizable").toBe(fits(history));
-        if (verdict.kind === "linearizable") return;
-        violations += 1;
-        expect(fits(verdict.operations)).toBe(false);
-      }),
-      { numRuns: SEEDS },
-    );
-    expect(violations / SEEDS).toBeGreaterThan(0.2);
-    expect(violations / SEEDS).toBeLessThan(0.8);
-  });
+  it(
+    `agrees with trying every order, on ${SEEDS} random histories`,
+    COMPARING,
+    async ({ expect }) => {
+      let violations = 0;
+      await fc.assert(
+        fc.property(anyHistory, (history) => {
+          const verdict = checkRegister(history);
+          expect(verdict.kind === "linearizable").toBe(fits(history));
+          if (verdict.kind === "linearizable") return;
+          violations += 1;
+          expect(fits(verdict.operations)).toBe(false);
+        }),
+        { numRuns: SEEDS },
+      );
+      expect(violations / SEEDS).toBeGreaterThan(0.2);
+      expect(violations / SEEDS).toBeLessThan(0.8);
+    },
+  );
 
-  it("reports no violation for a correct register, whatever the load", ({ expect }) => {
-    fc.assert(
+  it("reports no violation for a correct register, whatever the load", async ({ expect }) => {
+    await fc.assert(
       fc.property(
         fc.array(workingCall, { minLength: 50, maxLength: 300, size: "max" }),
         (calls) => {
@@ -169,8 +173,8 @@ describe("a check of registers", () => {
     );
   });
 
-  it("finds the only wrong result among 200,000", ({ expect }) => {
-    const sample = fc.sample(workingCall, { numRuns: 1_000, seed: 1 });
+  it("finds the only wrong result among 200,000", async ({ expect }) => {
+    const sample = await fc.sample(workingCall, { numRuns: 1_000, seed: 1 });
     const calls = Array.from({ length: 200 }, () => sample).flat();
     const history = simulate(calls);
     expect(checkRegister(history)).toEqual({ kind: "linearizable" });

@@ -23,8 +23,7 @@ import { shrink } from "./shrink.ts";
 
 /** Two writes of one key never have the same value. */
 export type RegisterCall =
-  | { readonly kind: "write"; readonly value: string }
-  | { readonly kind: "read" };
+  { readonly kind: "write"; readonly value: string } | { readonly kind: "read" };
 
 /** The value that a read found, or `null` if the key was absent. The result of a write is ignored. */
 export type RegisterResult = string | null;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import type { Operation } from "./history.ts";
 import { checkLinearizable } from "./linearizability.ts";
@@ -118,14 +118,16 @@ describe("a key-value register", () => {
     expect(verdictOf(steps.slice(1)).kind).toBe("violation");
   });
 
-  it("allows exactly the results of a simple store that is called sequentially", ({ expect }) => {
+  it("allows exactly the results of a simple store that is called sequentially", async ({
+    expect,
+  }) => {
     const call = storeCall({ span: 0, wrong: 6 }).map((drawn) => ({
       ...drawn,
       isLost: false,
       tells: { value: true, version: true },
     }));
     const kinds = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(call, { minLength: 1, maxLength: 12 }), (drawn) => {
         const calls = drawn.map((one, place) => ({ ...one, startedAt: 10 * place }));
         const answered = simulateStore(calls);

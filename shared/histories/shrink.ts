@@ -34,7 +34,7 @@ export function shrink<Operation>(
   let chunkSize = Math.ceil(operations.length / 2);
   for (;;) {
     const before = rest.length;
-    for (let index = 0; index < rest.length; ) {
+    for (let index = 0; index < rest.length;) {
       const removed = withDependents(rest.slice(index, index + chunkSize));
       const smaller = rest.filter((operation) => !removed.has(operation));
       if (smaller.length > 0 && isViolation(smaller)) rest = smaller;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import {
   type Attempts,
@@ -234,7 +234,7 @@ describe("a write", () => {
         .map((aheadMs): Expired => ({ kind: "expired", storeNowMs: START_MS + aheadMs })),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 8 }), async (script) => {
+      fc.property(fc.array(step, { minLength: 1, maxLength: 8 }), async (script) => {
         const { attempts, clock } = createManualClock();
         const { send, sent } = store(...script);
         const result = await attemptWrite("redis", attempts, send).catch((error: unknown) => error);

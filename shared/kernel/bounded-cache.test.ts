@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { boundedCache } from "./bounded-cache.ts";
 
@@ -53,9 +53,9 @@ describe("a bounded cache", () => {
     expect(cache.get("a", 0)).toBeUndefined();
   });
 
-  it("never has more entries than its limit, nor an outdated value", ({ expect }) => {
+  it("never has more entries than its limit, nor an outdated value", async ({ expect }) => {
     const key = fc.constantFrom("a", "b", "c", "d", "e");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(key, fc.nat(20))), (sets) => {
         const cache = boundedCache<number>({ entriesMax: 3, ttlMs: 50 });
         const last = new Map<string, { value: number; atMs: number }>();

@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it, vi } from "vitest";
 import { trim, trimEnd } from "./trim.ts";
 
 describe("trimming", () => {
-  it("removes only the given characters, and only at the ends", ({ expect }) => {
-    fc.assert(
+  it("removes only the given characters, and only at the ends", async ({ expect }) => {
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom(" ", "\t", "\u00a0", "a") }), (text) => {
         expect(trim(text, " \t")).toBe(text.replace(/^[ \t]+|[ \t]+$/g, ""));
         expect(trimEnd(text, " \t")).toBe(text.replace(/[ \t]+$/, ""));

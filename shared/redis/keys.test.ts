@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { type KeySpace, storeKey, stripTenant, tenantKey } from "./keys.ts";
 
@@ -38,8 +38,8 @@ describe("a store key", () => {
     expect(storeKey(SPACE, "")).not.toBe(storeKey(SPACE));
   });
 
-  it("is different for different parts", ({ expect }) => {
-    fc.assert(
+  it("is different for different parts", async ({ expect }) => {
+    await fc.assert(
       fc.property(place, place, (a, b) => {
         const isSameKey = storeKey(a.space, ...a.parts) === storeKey(b.space, ...b.parts);
         expect(isSameKey).toBe(JSON.stringify(a) === JSON.stringify(b));
@@ -48,8 +48,8 @@ describe("a store key", () => {
     );
   });
 
-  it("can be decoded into its parts", ({ expect }) => {
-    fc.assert(
+  it("can be decoded into its parts", async ({ expect }) => {
+    await fc.assert(
       fc.property(place, ({ space, parts }) => {
         const [instance, pattern, node, tenant, ...rest] = storeKey(space, ...parts).split(":");
         const texts = [instance, pattern, tenant, ...rest].map((text) =>
@@ -67,10 +67,10 @@ describe("a store key", () => {
 });
 
 describe("a tenant's key", () => {
-  it("is the suffix of its record's store key, with the same encoding", ({ expect }) => {
+  it("is the suffix of its record's store key, with the same encoding", async ({ expect }) => {
     expect(tenantKey("a:b", "ü")).toBe("a%3Ab:%C3%BC");
     expect(stripTenant("a%3Ab:%C3%BC")).toBe("ü");
-    fc.assert(
+    await fc.assert(
       fc.property(component, component, (tenant, key) => {
         expect(storeKey({ ...SPACE, tenant }, key)).toBe(
           `main:leaderboard:-:${tenantKey(tenant, key)}`,

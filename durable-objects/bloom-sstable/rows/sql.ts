@@ -22,7 +22,7 @@ export function* pagedRows<Row extends { readonly place: string }>(
   pageSize: number,
   start: string = ROWID_MIN,
 ): Generator<Row> {
-  for (let after: string | undefined = start; after !== undefined; ) {
+  for (let after: string | undefined = start; after !== undefined;) {
     const rows: readonly Row[] = sql.all(query, after, pageSize);
     yield* rows;
     after = rows.length < pageSize ? undefined : rows.at(-1)?.place;

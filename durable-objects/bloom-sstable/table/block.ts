@@ -72,7 +72,7 @@ export function findInBlock(block: Uint8Array<ArrayBuffer>, target: string): Sto
     else high = middle - 1;
   }
   let key = "";
-  for (const reader = new ByteReader(block, restartAt(low)); reader.at < entriesEnd; ) {
+  for (const reader = new ByteReader(block, restartAt(low)); reader.at < entriesEnd;) {
     key = readKey(reader, key);
     if (key > target) return null;
     const entry = readEntry(reader);
@@ -86,7 +86,7 @@ export function entriesOfBlock(block: Uint8Array<ArrayBuffer>): readonly KeyedEn
   const { entriesEnd } = readLayout(block);
   const entries: KeyedEntry[] = [];
   let key = "";
-  for (const reader = new ByteReader(block); reader.at < entriesEnd; ) {
+  for (const reader = new ByteReader(block); reader.at < entriesEnd;) {
     key = readKey(reader, key);
     const { sequence, content } = readEntry(reader);
     entries.push({ key, sequence, content });

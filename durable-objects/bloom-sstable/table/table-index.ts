@@ -18,7 +18,7 @@ export class TableIndex {
   constructor(blocks: ByteReader, filter: TableIndex["filter"]) {
     const keys: string[] = [];
     const [keyOffsets, blockOffsets] = [[0], [0]];
-    for (let [keyAt, blockAt] = [0, 0]; !blocks.isAtEnd; ) {
+    for (let [keyAt, blockAt] = [0, 0]; !blocks.isAtEnd;) {
       const key = blocks.key(blocks.varint());
       keyAt += key.length;
       blockAt += blocks.varint();

@@ -71,7 +71,7 @@ describe("while the clock is frozen, as on Cloudflare", () => {
     const whole = await store.lsm.verify("");
     expect(whole.after).toBeNull();
     const blocks = [];
-    for (let after: string | null = ""; after !== null; ) {
+    for (let after: string | null = ""; after !== null;) {
       const part = await store.lsm.verify(after, 40 * KIB);
       blocks.push(part.blocks);
       after = part.after;

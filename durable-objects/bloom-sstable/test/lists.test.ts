@@ -113,7 +113,7 @@ describe("a list without values", () => {
   it("ends a page after skipping many bytes of values", async ({ expect }) => {
     const { store, names } = await filled(50, 250_000);
     const pages: string[][] = [];
-    for (let from: string | null = ""; from !== null; ) {
+    for (let from: string | null = ""; from !== null;) {
       const range = { from, end: null, entriesMax: 1_000, bytesMax: 2 ** 20, hasValues: false };
       const { entries, after } = await store.lsm.scan(range);
       expect(entries.every(({ content }) => content?.value.length === 0)).toBe(true);

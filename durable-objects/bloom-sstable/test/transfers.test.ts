@@ -34,9 +34,7 @@ interface Change {
 
 type Call = "read" | readonly Change[];
 type Answer =
-  | { readonly read: Accounts }
-  | { readonly version: string }
-  | { readonly refusedAt: number };
+  { readonly read: Accounts } | { readonly version: string } | { readonly refusedAt: number };
 
 const BANK: Model<Accounts, Call, Answer> = {
   initial: Object.fromEntries(ACCOUNTS.map((key) => [key, null])),

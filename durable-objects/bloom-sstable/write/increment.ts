@@ -12,8 +12,7 @@ const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
 
 type IncrementResult =
-  | { readonly value: number; readonly content: NewContent }
-  | { readonly reason: IncrementFailure };
+  { readonly value: number; readonly content: NewContent } | { readonly reason: IncrementFailure };
 
 /**
  * Adds to a counter, and keeps its expiry if it has one. A counter that is already beyond a bound may move back toward it.

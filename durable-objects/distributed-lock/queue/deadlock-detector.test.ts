@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { findCycleClosedBy, type Wait } from "./deadlock-detector.ts";
 
@@ -14,10 +14,12 @@ function isReached(from: string, to: string, waits: readonly Wait[], seen: strin
 }
 
 describe("a new wait", () => {
-  it("closes a cycle exactly when its blockers transitively wait for its owner", ({ expect }) => {
+  it("closes a cycle exactly when its blockers transitively wait for its owner", async ({
+    expect,
+  }) => {
     // Each lock is named after the owner that holds it.
     const wait = fc.record({ owner, lock: owner });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(wait, { maxLength: 8 }), wait, (waits, next) => {
         const cycle = findCycleClosedBy(next, {
           getBlockers: ({ lock }) => [lock],

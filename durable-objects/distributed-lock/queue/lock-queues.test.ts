@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { type AcquireRequest, Waiter } from "./lock-queue.ts";
 import { LockQueues } from "./lock-queues.ts";
@@ -53,12 +53,12 @@ function isStuck(
 }
 
 describe("a wait in the queues", () => {
-  it("reports the cycle that it closes, regardless of other waiters for the same locks", ({
+  it("reports the cycle that it closes, regardless of other waiters for the same locks", async ({
     expect,
   }) => {
     const holder = fc.option(fc.constantFrom(...OWNERS), { nil: undefined });
     const wait = fc.tuple(fc.constantFrom(...LOCKS), fc.constantFrom(...OWNERS));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.tuple(holder, holder, holder),
         fc.array(wait, { maxLength: 12 }),

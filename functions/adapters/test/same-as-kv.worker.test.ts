@@ -1,6 +1,6 @@
 /** Applies the same random operations to `kvNamespace` and to Miniflare's Workers KV, and compares every result. */
 import { env } from "cloudflare:workers";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { it } from "vitest";
 import { newName, TRANSPORTS } from "../../library/test/transports.ts";
 import { kvNamespace } from "../kv-namespace/index.ts";
@@ -97,7 +97,7 @@ async function apply(namespace: KVNamespace, [method, ...args]: Operation): Prom
 
 async function allPages(namespace: KVNamespace, options: KVNamespaceListOptions) {
   const pages: unknown[] = [];
-  for (let cursor: string | null = null; ; ) {
+  for (let cursor: string | null = null; ;) {
     const page: KVNamespaceListResult<unknown> = await namespace.list({ ...options, cursor });
     const listed = page.keys.map(({ expiration, ...rest }) => {
       return { ...rest, steps: expiration && Math.round((expiration - NOW) / STEP) };
@@ -135,7 +135,7 @@ it.for([
     };
     const operations = fc.array(operation, { minLength: 60, maxLength: 60 });
     const run = { seed, numRuns: 8, endOnFailure: true };
-    await fc.assert(fc.asyncProperty(operations, agree), run);
+    await fc.assert(fc.property(operations, agree), run);
     // Each of the five methods has both succeeded and been rejected.
     expect(seen.size).toBe(10);
   },

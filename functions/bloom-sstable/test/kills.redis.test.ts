@@ -173,7 +173,7 @@ async function added(key: string, more: number) {
 
 async function listed(reverse: "true" | "false"): Promise<readonly string[]> {
   const keys: string[] = [];
-  for (let cursor: string | null = ""; cursor !== null; ) {
+  for (let cursor: string | null = ""; cursor !== null;) {
     const query: URLSearchParams = new URLSearchParams({ reverse, values: "false", cursor });
     const page = JSON.parse((await read(`keys?${query}`)).text);
     keys.push(...page.items.map(({ key }: { key: string }) => key));

@@ -22,8 +22,7 @@ export interface ItemWrites
 
 /** `failed`: Postgres rejected this row, and wrote the others. */
 export type RowResult =
-  | ItemWriteResult
-  | { readonly kind: "failed"; readonly error: UpstreamError };
+  ItemWriteResult | { readonly kind: "failed"; readonly error: UpstreamError };
 
 const WRITE_MANY_SQL = `SELECT item_id, kind, at_version, created, replayed, now_ms, error_code
 FROM edge_kv_items_write_many_v1($1, $2, $3::text[], $4::text[]::json[], $5, $6, $7, $8, $9)`;

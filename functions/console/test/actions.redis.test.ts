@@ -52,7 +52,7 @@ describe("a command in the console", { tags: "browser" }, () => {
       const [kv, path] = [client(), { topic, group: "mail" }];
       await unwrap(kv.request(`PUT ${GROUP}`, { path, body: { from: "earliest" } }));
       await kv.topic(topic).sendAll([1, 2, 3, 4, 5].map((payload) => ({ payload, key: "ann" })));
-      for (let failed = 0; failed < 5; ) {
+      for (let failed = 0; failed < 5;) {
         const poll = { consumer: "ann", max: 5, waitMs: 0 };
         const { messages } = await unwrap(kv.request(`POST ${GROUP}/poll`, { path, body: poll }));
         const receipts = messages.map(({ receipt }) => receipt);

@@ -178,7 +178,7 @@ describe("a listing of keys", () => {
     ];
     const listed: string[] = [];
     let after: string | null = null;
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const page = await worker.list({ prefix: "key/", after, limit: 5 });
       expect(page.keys.length).toBeLessThanOrEqual(5);
       listed.push(...page.keys);

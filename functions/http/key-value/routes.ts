@@ -37,8 +37,7 @@ import type { keyValueSpecs } from "./schema.ts";
  * the same write succeeded.
  */
 export type WriteOutcome =
-  | RecordWritten
-  | { readonly kind: "ambiguous"; readonly rejection?: RecordWritten };
+  RecordWritten | { readonly kind: "ambiguous"; readonly rejection?: RecordWritten };
 
 /** A record of a pattern that stores values as bytes, not as base64. */
 export interface StoredBytes {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { Ledger } from "../../../durable-objects/metrics/ledger.ts";
 import type { Batch } from "../../../shared/protocols/metrics/totals.ts";
@@ -68,7 +68,7 @@ describe("delivering counts", () => {
     });
   });
 
-  it("is counted exactly once by the hub, whatever is lost, late or sent twice, and whenever the hub restarts", ({
+  it("is counted exactly once by the hub, whatever is lost, late or sent twice, and whenever the hub restarts", async ({
     expect,
   }) => {
     const step = fc.record({
@@ -78,7 +78,7 @@ describe("delivering counts", () => {
       isAnswered: fc.boolean(),
       hub: fc.constantFrom("goes on", "stores", "restarts"),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step), (steps) => {
         const { registry, deliver } = isolate();
         const late: Batch[] = [];

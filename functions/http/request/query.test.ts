@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { parseQuery } from "./query.ts";
 
@@ -13,9 +13,9 @@ describe("a query", () => {
     });
   });
 
-  it("decodes whatever a form has encoded", ({ expect }) => {
+  it("decodes whatever a form has encoded", async ({ expect }) => {
     const pairs = fc.dictionary(fc.string({ unit: "binary" }), fc.string({ unit: "binary" }));
-    fc.assert(
+    await fc.assert(
       fc.property(pairs, (values) => {
         const query = new URLSearchParams(Object.entries(values)).toString();
         const parsed = valuesOf(query);

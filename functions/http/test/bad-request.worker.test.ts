@@ -1,5 +1,5 @@
 import { env } from "cloudflare:workers";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, inject, it } from "vitest";
 import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import { DEADLINE_MS_MAX } from "../request/headers.ts";
@@ -28,7 +28,7 @@ describe("a path", () => {
       }),
     );
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         key.filter((text) => text !== "." && text !== ".."),
         async (text) => {
           const answer = await call(`/t/keys/${encodeURIComponent(text)}`);
@@ -188,7 +188,7 @@ describe("an invalid request", () => {
       ),
     });
     await fc.assert(
-      fc.asyncProperty(requests, async ({ path, query, body, headers }) => {
+      fc.property(requests, async ({ path, query, body, headers }) => {
         const search = query === null ? "" : `?${query}`;
         const answers = [
           await call(`/t/names/${path}${search}`, { headers }),

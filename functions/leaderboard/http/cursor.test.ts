@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { SCORE_MAX } from "../score-encoding.ts";
 import { CURSOR_CHARACTERS_MAX, type Cursor, decodeCursor, encodeCursor } from "./cursor.ts";
@@ -17,8 +17,8 @@ const someCursor: fc.Arbitrary<Cursor> = fc.record({
 const opaque = (text: string) => Buffer.from(text).toString("base64url");
 
 describe("cursors", () => {
-  it("survive encoding and decoding, and need no escaping in a URL", ({ expect }) => {
-    fc.assert(
+  it("survive encoding and decoding, and need no escaping in a URL", async ({ expect }) => {
+    await fc.assert(
       fc.property(someCursor, (cursor) => {
         const text = encodeCursor(cursor);
         expect(text).toMatch(/^[A-Za-z0-9_-]+$/);
@@ -52,8 +52,8 @@ describe("cursors", () => {
     for (const text of wrong) expect(decodeCursor(text), text).toBeNull();
   });
 
-  it("are rejected when they are random text", ({ expect }) => {
-    fc.assert(
+  it("are rejected when they are random text", async ({ expect }) => {
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         expect(decodeCursor(text)).toBeNull();
       }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { findNonIntegerScores, isIntegerLiteral, withExactMetadata } from "./exact-numbers.ts";
 
@@ -10,9 +10,9 @@ describe("scores as they were sent", () => {
     expect(broken.filter(isIntegerLiteral)).toEqual([]);
   });
 
-  it("count as integers exactly when their value is an integer", ({ expect }) => {
+  it("count as integers exactly when their value is an integer", async ({ expect }) => {
     const [part, shift] = [fc.integer({ min: 0, max: 9_999 }), fc.integer({ min: -6, max: 6 })];
-    fc.assert(
+    await fc.assert(
       fc.property(part, part, shift, (whole, fraction, exponent) => {
         const text = `${whole}.${String(fraction).padStart(4, "0")}e${exponent}`;
         const scaled = BigInt(whole * 10_000 + fraction) * 10n ** BigInt(exponent + 6);

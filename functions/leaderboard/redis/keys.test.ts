@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { boardKeyMatcher, boardKeys } from "./keys.ts";
 
@@ -23,8 +23,8 @@ describe("keys of a board", () => {
     ]);
   });
 
-  it("differ for every two boards and every two tenants", ({ expect }) => {
-    fc.assert(
+  it("differ for every two boards and every two tenants", async ({ expect }) => {
+    await fc.assert(
       fc.property(someName, someName, someName, someName, (tenant, board, tenant2, board2) => {
         fc.pre(tenant !== tenant2 || board !== board2);
         const mine = new Set(all(tenant, board));
@@ -33,8 +33,8 @@ describe("keys of a board", () => {
     );
   });
 
-  it("include exactly one from which the board's name is parsed", ({ expect }) => {
-    fc.assert(
+  it("include exactly one from which the board's name is parsed", async ({ expect }) => {
+    await fc.assert(
       fc.property(someName, someName, fc.nat(12), (tenant, board, length) => {
         const { parseName } = boardKeyMatcher({ ...space, tenant }, board.slice(0, length));
         expect(all(tenant, board).flatMap((key) => parseName(key) ?? [])).toEqual([board]);

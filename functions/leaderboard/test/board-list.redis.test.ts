@@ -123,7 +123,7 @@ describe("the list of boards", () => {
     const { fixture, names, addKeys } = await emptyStoreWith(boards);
     await addKeys(others);
     const listed: string[] = [];
-    for (let position: ListPosition | null = FIRST; position !== null; ) {
+    for (let position: ListPosition | null = FIRST; position !== null;) {
       const page = await listBoards(fixture.request(), { prefix: "", limit, position });
       expect(page.items.length).toBeLessThanOrEqual(limit);
       listed.push(...page.items);

@@ -51,7 +51,7 @@ describe("members with ids from other systems", () => {
       }));
 
       const read: unknown[] = [];
-      for (let cursor = ""; read.length < MEMBERS.length; ) {
+      for (let cursor = ""; read.length < MEMBERS.length;) {
         const page = await call("GET", `${board}/top?limit=1&window=daily${cursor}`);
         read.push(...page.body.entries);
         cursor = `&cursor=${page.body.cursor}`;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, inject, it, vi } from "vitest";
 import { clockedRedis } from "../../../local/testing/stores/store-clock.ts";
 import { useBareRedis } from "../../../local/testing/stores/use-test-stores.ts";
@@ -136,14 +136,19 @@ it("scores count in the periods in which they were earned, on every kind of boar
   const kinds = MODES.flatMap((mode) => RANK_MODES.map((rankMode) => ({ mode, rankMode })));
   for (const [index, kind] of kinds.entries()) {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         settings,
         fc.constantFrom(...STARTS),
         steps,
         (rest, { timeZone, midnight }, played) =>
           play({ ...kind, ...rest, timeZone }, Date.parse(midnight), played, reached),
       ),
-      { seed: inject("propertySeed") + index, numRuns: 3, unbiased: true, endOnFailure: true },
+      {
+        seed: inject("propertySeed") + index,
+        numRuns: 3,
+        plugins: [fc.unbiased()],
+        endOnFailure: true,
+      },
     );
   }
   const situations = [...WINDOWS, "warm", "cold", "cold with a definition"].flatMap((where) =>

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { extractPayloadTexts } from "./raw-payloads.ts";
 
@@ -8,8 +8,8 @@ function spaced(value: unknown, space: string): string {
 }
 
 describe("the text of a payload", () => {
-  it("is found among other members", ({ expect }) => {
-    fc.assert(
+  it("is found among other members", async ({ expect }) => {
+    await fc.assert(
       fc.property(
         fc.array(fc.jsonValue(), { minLength: 1 }),
         fc.constantFrom("", " ", "\t", "\n"),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { PLACEHOLDER_CONSUMER } from "../../../shared/protocols/line-streams/reassign.ts";
 import { decodeConsumer, encodeConsumer } from "./consumer-name.ts";
@@ -10,8 +10,8 @@ describe("the stored name of a consumer", () => {
     }
   });
 
-  it("contains no space or parenthesis, and decodes to the original name", ({ expect }) => {
-    fc.assert(
+  it("contains no space or parenthesis, and decodes to the original name", async ({ expect }) => {
+    await fc.assert(
       fc.property(fc.string({ unit: "grapheme", minLength: 1 }), (name) => {
         expect(encodeConsumer(name)).toMatch(/^[A-Za-z0-9._~:@%-]+$/);
         expect(decodeConsumer(encodeConsumer(name))).toBe(name);

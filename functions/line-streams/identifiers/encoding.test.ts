@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { encodeGroup, parseGroup } from "../../../shared/protocols/line-streams/group-config.ts";
 import {
@@ -20,8 +20,10 @@ const nonce = fc.stringMatching(/^[A-Za-z0-9_-]{22}$/);
 const NOT_WRITTEN = ["", "1", "x", "1-1", "1-1-1-1", "1.1.1-1", "1.1.1-1.short", "2.1.1-1."];
 
 describe("an opaque identifier", () => {
-  it("survives encoding and decoding: message ids, receipts, cursors, event ids", ({ expect }) => {
-    fc.assert(
+  it("survives encoding and decoding: message ids, receipts, cursors, event ids", async ({
+    expect,
+  }) => {
+    await fc.assert(
       fc.property(place, nonce, fc.array(place, { maxLength: 20 }), (at, nonce, unsent) => {
         expect(parseMessageId(messageId(at))).toEqual(at);
         const cursor = decodeCursor(encodeCursor(at, GROUP));

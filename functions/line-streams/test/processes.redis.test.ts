@@ -115,7 +115,7 @@ async function produceAll(): Promise<HistoryEvent[]> {
       payload: `m${from + at}${(from + at) % 250 === 7 ? "!" : ""}`,
     }));
     const startMs = Date.now();
-    for (let status = 0; status !== 201; ) {
+    for (let status = 0; status !== 201;) {
       ({ status } = await call("POST", "/messages", { messages }, `batch-${from}`));
     }
     const span = { startMs, endMs: Date.now() + 1, isAnswered: true };
@@ -139,7 +139,7 @@ async function isQuiet(): Promise<boolean> {
 
 async function lettersOf(group: string) {
   const found: { payload: string; deliveries: number }[] = [];
-  for (let cursor = ""; ; ) {
+  for (let cursor = ""; ;) {
     const { body } = await call("GET", `/groups/${group}/dead-letters${cursor}`);
     found.push(...body.deadLetters);
     if (body.cursor === null) return found;

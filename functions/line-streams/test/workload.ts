@@ -104,7 +104,7 @@ async function produceAll({ calls, topic, options, events, now }: Run): Promise<
       key: `k${Math.floor(random() * keys)}`,
       payload: `m${from + at}`,
     }));
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const startMs = now();
       const answer = await answerOf(
         calls.produce(
@@ -125,7 +125,7 @@ async function produceAll({ calls, topic, options, events, now }: Run): Promise<
 async function consumeAll(run: Run, name: string): Promise<boolean> {
   const { calls, topic, options, events, now } = run;
   const { random, waitMs = 0 } = options;
-  for (let lives = 0; now() < run.endsAtMs; ) {
+  for (let lives = 0; now() < run.endsAtMs;) {
     const startMs = now();
     const consumer = `${name}-${lives}`;
     const polled = await answerOf(calls.poll(topic, { consumer, max: POLL, waitMs }));

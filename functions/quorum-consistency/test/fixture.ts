@@ -188,7 +188,7 @@ export class Fixture {
 
   /** Waits until every node responds again. */
   async reached(): Promise<void> {
-    for (let isBack = false; !isBack; ) {
+    for (let isBack = false; !isBack;) {
       isBack = await this.held("any").then(
         () => true,
         (error: unknown) => {

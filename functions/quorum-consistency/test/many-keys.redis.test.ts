@@ -72,7 +72,7 @@ describe("a listing of keys", () => {
   /** The keys on each page, until the list ends. `between` runs after each page. */
   const pagesOf = async (request: Partial<ListKeysQuery> = {}, between = async () => {}) => {
     const pages: (readonly string[])[] = [];
-    for (let after: string | null = null; pages.length === 0 || after !== null; ) {
+    for (let after: string | null = null; pages.length === 0 || after !== null;) {
       const all = { tenant: "t", prefix: "", limit: LIMIT, valueBytes: BYTES_MAX };
       const page = await listKeys(fixture.quorum(), { ...all, ...request, after });
       pages.push(page.items.map(({ key }) => key));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { isTimeZone } from "../../../shared/kernel/time-zone.ts";
 import { cachedPeriods, PERIODS, type Period, periodsAround } from "./periods.ts";
@@ -51,10 +51,10 @@ function around(period: Period, timeZone: string, at: string): readonly string[]
 }
 
 describe("the periods of a time zone", () => {
-  it("begin when the local date changes, in every zone and year", ({ expect }) => {
+  it("begin when the local date changes, in every zone and year", async ({ expect }) => {
     const zones = [...Intl.supportedValuesOf("timeZone"), "UTC"];
     const [zone, period] = [fc.constantFrom(...zones), fc.constantFrom(...PERIODS)];
-    fc.assert(
+    await fc.assert(
       fc.property(zone, period, fc.integer(YEARS), (timeZone, period, nowMs) => {
         const dateAt = wallDate(timeZone);
         const expected = firstDates(period, dateAt(nowMs)).map((date) => firstSeen(date, dateAt));

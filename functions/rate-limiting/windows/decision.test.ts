@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { weightedPreviousCount } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { slidingWaitMs } from "./decision.ts";
@@ -6,7 +6,7 @@ import { slidingWaitMs } from "./decision.ts";
 const WINDOWS = [1, 7, 1_000];
 
 describe("the retry delay of a sliding window", () => {
-  it("is the first millisecond at which the check passes", ({ expect }) => {
+  it("is the first millisecond at which the check passes", async ({ expect }) => {
     const cases = fc.record({
       windowMs: fc.constantFrom(...WINDOWS),
       limit: fc.integer({ min: 1, max: 20 }),
@@ -15,7 +15,7 @@ describe("the retry delay of a sliding window", () => {
       cost: fc.integer({ min: 1, max: 20 }),
       since: fc.double({ min: 0, max: 0.999, noNaN: true }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(cases, ({ windowMs, limit, used, usedBefore, since, ...rest }) => {
         const cost = Math.min(limit, rest.cost);
         const sinceStartMs = Math.floor(since * windowMs);

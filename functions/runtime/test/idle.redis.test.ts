@@ -178,7 +178,7 @@ async function pass(ms: number): Promise<Observation> {
 /** Lets time pass until no object has an alarm. Returns those that still have one after `untilMs`. */
 async function settle(untilMs: number): Promise<Observation["alarms"]> {
   let { alarms } = await quiet();
-  for (let passedMs = 0; alarms.length > 0 && passedMs < untilMs; ) {
+  for (let passedMs = 0; alarms.length > 0 && passedMs < untilMs;) {
     const nextMs = Math.max(1_000, Math.ceil(Math.min(...alarms.map(({ inMs }) => inMs))));
     passedMs += nextMs;
     alarms = (await pass(nextMs)).alarms;

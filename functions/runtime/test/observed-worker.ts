@@ -178,7 +178,7 @@ async function observe(env: Env, passMs: number): Promise<Observation> {
 
 /** Isolates deliver their counts after a pause. Here it ends as soon as a series of requests does. */
 async function pause(): Promise<void> {
-  for (let before = -1; seen.open > 0 || before !== seen.requests; ) {
+  for (let before = -1; seen.open > 0 || before !== seen.requests;) {
     before = seen.requests;
     await sleep(50);
   }

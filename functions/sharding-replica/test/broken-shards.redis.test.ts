@@ -351,7 +351,7 @@ describe("a replica of a quiet shard is down", () => {
 
   it("while its primary rejects it", async () => {
     await first.direct.config("SET", "masteruser", "replica", "masterauth", "wrong");
-    await first.direct.client("KILL", "TYPE", "master");
+    await first.direct.client("KILL", "TYPE", "MASTER");
     await expectBoth("up", down("not copying"), "up");
   });
 

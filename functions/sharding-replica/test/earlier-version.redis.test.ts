@@ -87,7 +87,7 @@ describe("an expiring key that was changed by a version without expiry support",
       values.set(key, (await ways[index % ways.length]?.(key)) ?? null);
     }
     await fixture.directory.start("join", "d");
-    for (let waitMs = await fixture.directory.work(); waitMs !== null; ) {
+    for (let waitMs = await fixture.directory.work(); waitMs !== null;) {
       nowMs += waitMs;
       waitMs = await fixture.directory.work();
     }

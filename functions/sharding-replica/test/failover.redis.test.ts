@@ -70,7 +70,7 @@ beforeEach(async () => {
 });
 
 const finish = async () => {
-  for (let waitMs = await fixture.directory.work(); waitMs !== null; ) {
+  for (let waitMs = await fixture.directory.work(); waitMs !== null;) {
     nowMs += waitMs;
     waitMs = await fixture.directory.work();
   }

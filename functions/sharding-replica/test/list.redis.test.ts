@@ -52,7 +52,7 @@ async function listed(own: Fixture, { session, prefix, limit = 20, meanwhile }: 
 }
 
 async function finish(): Promise<string | undefined> {
-  for (let waitMs = await fixture.directory.work(); waitMs !== null; ) {
+  for (let waitMs = await fixture.directory.work(); waitMs !== null;) {
     nowMs += waitMs;
     waitMs = await fixture.directory.work();
   }

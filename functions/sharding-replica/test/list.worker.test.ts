@@ -44,7 +44,7 @@ describe("a listing over HTTP", () => {
   it("ends a page before the response is too large", async ({ expect }) => {
     const { keys, page } = await filled(8, btoa("x".repeat(250_000)));
     const found: string[] = [];
-    for (let cursor: string | null = ""; cursor !== null; ) {
+    for (let cursor: string | null = ""; cursor !== null;) {
       const { text, body } = await page(`cursor=${encodeURIComponent(cursor)}`);
       expect(text.length).toBeLessThanOrEqual(4 * 1024 * 1024);
       expect(body.items.length).toBeGreaterThan(0);

@@ -82,7 +82,7 @@ beforeEach(async () => {
 });
 
 async function finish(): Promise<string | undefined> {
-  for (let waitMs = await fixture.directory.work(); waitMs !== null; ) {
+  for (let waitMs = await fixture.directory.work(); waitMs !== null;) {
     nowMs += waitMs;
     waitMs = await fixture.directory.work();
   }

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { firstIndexes } from "../../protocol/tasks.ts";
 import {
@@ -94,10 +94,10 @@ describe("the expected result of the leaderboard journey", () => {
     expect(boardViolations({ scores: best, entries: swapped, tiesByName: false })).toEqual([]);
   });
 
-  it("finds any wrong rank and any rising score on a page", ({ expect }) => {
+  it("finds any wrong rank and any rising score on a page", async ({ expect }) => {
     const page = right.slice(10, 21);
     expect(findOrderViolation(page, 11)).toBeNull();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat({ max: 10 }), fc.constantFrom("rank", "score"), (at, field) => {
         const entry = page[at];
         if (!entry) return;

@@ -95,7 +95,7 @@ export const { options, setup, run, teardown } = defineJourney({
  */
 function sendUntilRejected(service: Client, run: Run, call: Call) {
   const calls = range(run.isRemote ? BATCH_SIZE : 1).map(() => call);
-  for (let allowed = 0; ; ) {
+  for (let allowed = 0; ;) {
     const rejections = service
       .sendAllOnce(calls)
       .filter(

@@ -53,9 +53,7 @@ export interface KeyViolation extends Violation {
 }
 
 export type KeyCheckResult =
-  | { readonly kind: "right" }
-  | { readonly kind: "undecided" }
-  | KeyViolation;
+  { readonly kind: "right" } | { readonly kind: "undecided" } | KeyViolation;
 
 /** Step limit of the linearizability search for one key, about a second of work. */
 const STEPS_MAX = 1_000_000;

@@ -105,7 +105,7 @@ export function findSchemaNames(program: Program, imported: SchemaNames): Schema
       node.type === "FunctionDeclaration" && node.id ? { name: node.id.name, init: node } : [],
     );
   const pending = new Set<{ name: string; init: Node }>([...findConstants(program), ...functions]);
-  for (let size = -1; size !== pending.size; ) {
+  for (let size = -1; size !== pending.size;) {
     size = pending.size;
     for (const declaration of pending) {
       const { name, init } = declaration;

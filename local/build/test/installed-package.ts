@@ -30,7 +30,7 @@ const RECIPE = [
 ];
 
 /** The development dependency with the version of Hono to install. */
-const HONO = process.env["HONO"] === "5" ? "hono-5" : "hono";
+const HONO = process.env["HONO"] === "4" ? "hono-4" : "hono";
 
 const execute = promisify(execFile);
 

@@ -5,14 +5,9 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { type Node, SyntaxKind } from "typescript/unstable/ast";
-import * as is from "typescript/unstable/ast/is";
-import {
-  API,
-  type Checker,
-  SymbolFlags,
-  type Symbol as TypeSymbol,
-} from "typescript/unstable/sync";
+import { type Node, SyntaxKind } from "typescript/ast";
+import * as is from "typescript/ast/is";
+import { API, type Checker, SymbolFlags, type Symbol as TypeSymbol } from "typescript/sync";
 
 /** Their members are private to the package: the Durable Objects' RPC, and a handle that apps only pass along. */
 const OPAQUE = /\/dist\/durable-objects\/|#LimiterContext$/;
@@ -30,7 +25,7 @@ export function unnameableTypes(root: string): string[] {
   );
   const api = new API({ cwd: root });
   try {
-    const [project] = api.updateSnapshot({ openProjects: [config] }).getProjects();
+    const [project] = api.createSnapshot({ openProjects: [config] }).getProjects();
     if (project === undefined) throw new Error(`${config} was not loaded`);
     const { checker, program } = project;
     const exportsOf = (file: string) => {

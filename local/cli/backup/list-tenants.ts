@@ -32,7 +32,7 @@ export async function* readTenants(
   client: TargetClient,
   pattern?: ExportablePattern,
 ): AsyncGenerator<string> {
-  for (let cursor: string | null = "0"; cursor !== null; ) {
+  for (let cursor: string | null = "0"; cursor !== null;) {
     const query: TenantQuery = { ...(pattern && { with: DATA_OF[pattern] }), cursor };
     const { data, error } = await client.request("GET /tenants", { query });
     if (error?.code === "bad_query")

@@ -91,7 +91,7 @@ export async function hasImportedLines<Entry>(
 export async function* storedLines<Entry>(
   adapter: PatternAdapter<Entry>,
 ): AsyncGenerator<string, void> {
-  for (let cursor: string | null = ""; cursor !== null; ) {
+  for (let cursor: string | null = ""; cursor !== null;) {
     const { lines, next } = await adapter.read(cursor);
     yield* lines;
     cursor = next;

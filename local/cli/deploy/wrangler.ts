@@ -42,8 +42,8 @@ export interface Target {
   readonly config?: string | null;
 }
 
-/** Without `node@24`, npm on Node 20 installs an old wrangler, or one that does not start. */
-const INSTALL_COMMAND = "npm install -D node@24 wrangler@latest";
+/** Without `node@26`, npm on Node 20 installs an old wrangler, or one that does not start. */
+const INSTALL_COMMAND = "npm install -D node@26 wrangler@latest";
 
 /** The installed package uses the wrangler of the project in which the command was run. */
 async function loadWrangler(): Promise<typeof import("wrangler")> {

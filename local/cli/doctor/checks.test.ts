@@ -51,9 +51,8 @@ describe("the doctor", () => {
 
   it.for([
     ["v20.20.2", "missing"],
-    ["v22.18.0", "missing"],
-    ["v22.19.0", "fine"],
-    ["v24.21.0", "fine"],
+    ["v25.9.0", "missing"],
+    ["v26.0.0", "fine"],
   ] as const)("grades Node %s as %s", ([version, grade], { expect }) => {
     expect(nodeFinding(version).grade).toBe(grade);
   });

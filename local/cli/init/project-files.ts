@@ -8,21 +8,19 @@ import type { PatternId } from "../../../shared/patterns.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
 import { OBJECT_CLASSES } from "../project/app-needs.ts";
 import { SAMPLE_REQUESTS } from "../project/example-routes.ts";
-import { HONO_MIN } from "../project/version-checks.ts";
 
 /** Wrangler's default port, 8787, is taken by the local stack. */
 export const PORT = 8800;
 
-/** The Wrangler version range, and the oldest Node that it supports. */
-export const WRANGLER = { range: "^4.177.0", node: "22.19" } as const;
-export const NODE_RANGE = "^24.24.0";
-export const HONO_RANGE: string = `^${HONO_MIN}`;
+export const WRANGLER_RANGE = "^4.178.0";
+export const NODE_RANGE = "^26.15.1";
+export const HONO_RANGE = "^5.0.9";
 
 /** The dependencies of `npm test`. */
-export const TEST_TOOLS = { "@types/node": "^24.19.2", vitest: "^5.1.1" } as const;
+export const TEST_TOOLS = { "@types/node": "^26.6.13", vitest: "^5.1.2" } as const;
 
 /** The types that `TSCONFIG` names. */
-export const WORKER_TYPES = { "@cloudflare/workers-types": "^5.20261217.1" } as const;
+export const WORKER_TYPES = { "@cloudflare/workers-types": "^5.20270101.1" } as const;
 
 export const SCRIPTS = {
   dev: "edge-kv-patterns dev",
@@ -53,7 +51,7 @@ interface NewPackage {
   /** The dependency specifier for this package. */
   readonly source: string;
   readonly needsStores: boolean;
-  /** The user's Node is too old for wrangler and vitest, so the project gets its own. */
+  /** The user's Node is too old for this package, so the project gets its own. */
   readonly needsNode: boolean;
 }
 
@@ -69,7 +67,7 @@ export function packageJson({ name, source, needsStores, needsNode }: NewPackage
     type: "module",
     scripts: { dev: SCRIPTS.dev, test: testScript(needsStores), deploy: SCRIPTS.deploy },
     dependencies: { "edge-kv-patterns": source, hono: HONO_RANGE },
-    devDependencies: { ...WORKER_TYPES, ...TEST_TOOLS, ...node, wrangler: WRANGLER.range },
+    devDependencies: { ...WORKER_TYPES, ...TEST_TOOLS, ...node, wrangler: WRANGLER_RANGE },
     // npm warns about or skips install scripts that are not listed.
     allowScripts: { esbuild: true, node: true, workerd: true },
   });

@@ -2,7 +2,15 @@
 import { dirname, join } from "node:path";
 import type { Node } from "@babel/types";
 import type { SourceFile } from "./sources.ts";
-import { declares, findDeclared, findNodes, nameOf, nodesIn, withoutTypes } from "./syntax.ts";
+import {
+  declares,
+  findDeclared,
+  findNodes,
+  nameOf,
+  nodesIn,
+  specifierName,
+  withoutTypes,
+} from "./syntax.ts";
 
 /** Code in the project, or the export of a package. A name that cannot be followed any further has only `name`. */
 export interface Definition {
@@ -96,7 +104,7 @@ function findExport(file: SourceFile, name: string): Definition | undefined {
     const { specifiers, source } = statement;
     const found = specifiers.find(({ exported }) => nameOf(exported) === name);
     if (found?.type === "ExportSpecifier")
-      return { file, name: found.local.name, ...(source && { from: source.value }) };
+      return { file, name: specifierName(found.local), ...(source && { from: source.value }) };
   }
   const [main] = name === "default" ? findNodes(file.text, "ExportDefaultDeclaration") : [];
   return main && describe(main.declaration, file);

@@ -90,6 +90,11 @@ export function nameOf(expression: Node | null | undefined): string | undefined 
   return owner && `${owner}.${nameOf(node.property)}`;
 }
 
+/** Returns a name in an export list, where it can also be written as a string. */
+export function specifierName(node: NodeOf<"Identifier" | "StringLiteral">): string {
+  return node.type === "Identifier" ? node.name : node.value;
+}
+
 /** Returns the value of a string literal, in any kind of quotes. */
 export function stringOf(expression: Node | null | undefined): string | undefined {
   const node = withoutTypes(expression);

@@ -7,6 +7,7 @@ import {
   nodesIn,
   parseModule,
   rangeOf,
+  specifierName,
   stringOf,
 } from "./syntax.ts";
 
@@ -16,7 +17,7 @@ export interface Import {
 }
 
 export const ALL_EXPORTS = "*";
-const TYPE_SYNTAX = /^TS(?:Type(?!Assertion)|Interface|ExpressionWithTypeArguments)/;
+const TYPE_SYNTAX = /^TS(?:Type(?!Assertion)|Interface|ClassImplements|ImportType)/;
 
 /** Reduces a module to its side effects, the `wanted` exports, and whatever those refer to. */
 export function findUsedCode(
@@ -57,7 +58,7 @@ export function findUsedCode(
     if (node.type === "ExportAllDeclaration") return wanted;
     if (!("specifiers" in node)) return propertiesRead(nodes);
     return (node.specifiers ?? []).flatMap((one) => {
-      if ("exported" in one) return "local" in one ? one.local.name : [];
+      if ("exported" in one) return "local" in one ? specifierName(one.local) : [];
       if (!references.has(one.local.name)) return [];
       if (one.type === "ImportSpecifier") return nameOf(one.imported) ?? [];
       return one.type === "ImportDefaultSpecifier"
@@ -139,7 +140,6 @@ function identifiersIn(root: Node): string[] {
 /** The path in an import, a re-export or a call of `require`. */
 function sourceOf(node: Node): string | undefined {
   if ("source" in node) return stringOf(node.source);
-  if (node.type !== "CallExpression") return undefined;
-  const isImport = node.callee.type === "Import" || nameOf(node.callee) === "require";
-  return isImport ? stringOf(node.arguments[0]) : undefined;
+  const isRequire = node.type === "CallExpression" && nameOf(node.callee) === "require";
+  return isRequire ? stringOf(node.arguments[0]) : undefined;
 }

@@ -62,7 +62,7 @@ export async function installParts(
   );
   if (missing.includes("miniflare"))
     log(
-      "Miniflare is not needed if the project has the latest wrangler, nor is Node if it has Node 24.",
+      "Miniflare is not needed if the project has the latest wrangler, nor is Node if it has Node 26.",
     );
   const startedAtMs = performance.now();
   const seconds = () => Math.round((performance.now() - startedAtMs) / 1000);

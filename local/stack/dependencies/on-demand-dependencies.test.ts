@@ -12,10 +12,9 @@ it("downloads Node only from the packages that it knows", () => {
 
 it.for([
   [{ node: "20.20.2" }, false],
-  [{ node: "22.18.0" }, false],
-  [{ node: "22.19.0" }, true],
-  [{ node: "24.0.0" }, true],
-  [{ node: "24.0.0", bun: "1.5.0" }, false],
+  [{ node: "25.9.0" }, false],
+  [{ node: "26.0.0" }, true],
+  [{ node: "26.0.0", bun: "1.5.0" }, false],
 ] as const)("with %j no other Node is installed: %s", ([versions, isNew]) => {
   expect(isSupportedNode(versions)).toBe(isNew);
 });

@@ -8,7 +8,7 @@ import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { IS_PACKAGE, ROOT } from "../../command-support/install-location.ts";
-import { isAtLeast, parseVersion, type Version } from "./programs.ts";
+import { parseVersion, type Version } from "./programs.ts";
 
 interface Part {
   /** The name shown to users. */
@@ -53,7 +53,7 @@ export const PARTS = {
     packages: ["@electric-sql/pglite", "@electric-sql/pglite-tools"],
   },
   /** The npm package depends on the platform: see `nodePackage`. */
-  node: { title: "Node 24", sizeMb: 120, packages: [] },
+  node: { title: "Node 26", sizeMb: 150, packages: [] },
 } as const satisfies Readonly<Record<string, Part>>;
 
 export type PartName = keyof typeof PARTS;
@@ -69,8 +69,8 @@ export interface Build {
   readonly tested: Readonly<Record<"node" | "miniflare", string>>;
 }
 
-/** The oldest Node version that Miniflare and Wrangler support. */
-export const NODE_MIN = { major: 22, minor: 19 } as const;
+/** The oldest major version of Node that the package supports. */
+export const NODE_MIN = 26;
 
 export function readBuild(root: string): Build {
   return JSON.parse(readFileSync(resolve(root, "build.json"), "utf8")) as Build;
@@ -83,7 +83,7 @@ export function readBuild(root: string): Build {
 export function isSupportedNode(versions: NodeJS.Dict<string> = process.versions): boolean {
   const version = parseVersion(versions["node"] ?? "");
   if (version === null || versions["bun"] !== undefined) return false;
-  return isAtLeast(version, NODE_MIN.major, NODE_MIN.minor);
+  return version.major >= NODE_MIN;
 }
 
 /** Listed rather than derived, because a stranger could own the name that another platform would lead to. */
@@ -105,7 +105,7 @@ export function nodePackage({
   const name = NODE_PACKAGES[`${platform} ${arch}`];
   if (name !== undefined) return name;
   throw new Error(
-    `This command needs Node.js ${NODE_MIN.major}.${NODE_MIN.minor} or newer, and cannot download it for ${platform} ${arch}. Install it from https://nodejs.org.`,
+    `This command needs Node.js ${NODE_MIN} or newer, and cannot download it for ${platform} ${arch}. Install it from https://nodejs.org.`,
   );
 }
 

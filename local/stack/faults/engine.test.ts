@@ -156,8 +156,8 @@ describe("FaultEngine", () => {
     expect(issuesOf(() => engine.add({ target: "main", kind: "refuse" }))).toMatch(/limit of 100/);
   });
 
-  it("accepts its own output for every kind of fault", ({ expect }) => {
-    void fc.assert(
+  it("accepts its own output for every kind of fault", async ({ expect }) => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...FAULT_KINDS),
         fc.option(fc.integer({ min: 1, max: 9 }), { nil: undefined }),

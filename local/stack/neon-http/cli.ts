@@ -30,7 +30,7 @@ interface Settings {
 
 const HELP_DETAILS = `Your own server (--postgres) is served over HTTP only, as one database, and every session gets Neon's time zone and locale.
 Neon's roles and its database neondb exist in the built-in Postgres, with the same password. Its log is postgres.log in the
-data folder. On Node 20, Pool and Client need the ws package as neonConfig.webSocketConstructor.
+data folder.
 
 Errors over HTTP:
   400  Postgres rejected the query, or it ran for 60 s (code 57014). It was rolled back.

@@ -22,10 +22,7 @@ export interface SqlStatement {
 }
 
 export type IsolationLevel =
-  | "READ UNCOMMITTED"
-  | "READ COMMITTED"
-  | "REPEATABLE READ"
-  | "SERIALIZABLE";
+  "READ UNCOMMITTED" | "READ COMMITTED" | "REPEATABLE READ" | "SERIALIZABLE";
 
 export interface TransactionMode {
   /** `null` keeps the database's default. */

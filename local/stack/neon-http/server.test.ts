@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { connect } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Client } from "pg";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { startNeonHttp } from "./server.ts";
@@ -63,7 +63,7 @@ describe("startNeonHttp", () => {
     );
     const sent = fc.array(item, { maxLength: 6 });
     await fc.assert(
-      fc.asyncProperty(sent, async (items) => {
+      fc.property(sent, async (items) => {
         expect((await query("SELECT $1::text[] AS items", [items])).json).toMatchObject({
           rows: [{ items }],
         });
@@ -149,7 +149,7 @@ describe("startNeonHttp", () => {
       }),
     );
     await fc.assert(
-      fc.asyncProperty(bodies, async (body) => {
+      fc.property(bodies, async (body) => {
         const { status, json } = await endpoint.post(body);
         expect([200, 400]).toContain(status);
         expect(json).toBeTypeOf("object");

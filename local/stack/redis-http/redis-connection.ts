@@ -107,8 +107,10 @@ export class RedisConnection {
     return new StoreError("down", `this node's Redis is unreachable (${this.#lastError})`);
   }
 
-  #createConnection(overrides: RedisOptions): Redis {
-    const options: RedisOptions = {
+  #createConnection(overrides: Pick<RedisOptions, "lazyConnect" | "retryStrategy">): Redis {
+    const options = {
+      // `CommandPipeline` reads the socket itself, and understands only RESP2.
+      protocol: 2,
       connectTimeout: CONNECT_TIMEOUT_MS,
       maxLoadingRetryTime: RECONNECT_INTERVAL_MS,
       commandTimeout: REPLY_TIMEOUT_MS,
@@ -119,7 +121,7 @@ export class RedisConnection {
       maxRetriesPerRequest: 0,
       stringNumbers: true,
       ...overrides,
-    };
+    } satisfies RedisOptions;
     const address = this.#address;
     const redis =
       "url" in address ? new Redis(address.url, options) : new Redis({ ...address, ...options });

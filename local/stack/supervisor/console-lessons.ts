@@ -9,7 +9,13 @@ export async function writeLessons(root: string, dir: string): Promise<void> {
   const { Marked }: typeof import("marked") = createRequire(join(root, "package.json"))("marked");
   // The console has neither Mermaid nor the files that a lesson links to.
   const markdown = new Marked({
-    renderer: { code: () => "", image: () => "", link: (_href, _title, text) => text },
+    renderer: {
+      code: () => "",
+      image: () => "",
+      link({ tokens }) {
+        return this.parser.parseInline(tokens);
+      },
+    },
   });
   const template = await readFile(join(root, "functions/console/static/lesson.html"), "utf8");
   await mkdir(dir, { recursive: true });

@@ -1,6 +1,6 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it, onTestFinished } from "vitest";
 import { freeBases } from "../../testing/processes/started-stack.ts";
 import {
@@ -15,9 +15,9 @@ import { reservePort, reserveStackPorts } from "./reserved-ports.ts";
 import { portUses } from "./topology.ts";
 
 describe("the ports of a stack", () => {
-  it("are all different and lie within the bases' ranges", ({ expect }) => {
+  it("are all different and lie within the bases' ranges", async ({ expect }) => {
     const base = fc.integer({ min: 1024, max: 65_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(base, base, fc.boolean(), (port, redisPort, isSingleDatabase) => {
         fc.pre(validatePortBases({ port, redisPort }) === null);
         const uses = portUses({ port, redisPort }, isSingleDatabase);

@@ -1,5 +1,5 @@
 /** @module Seeds the property tests, so that a rerun cannot pass by drawing other inputs. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { inject } from "vitest";
 
 fc.configureGlobal({ seed: inject("propertySeed") });

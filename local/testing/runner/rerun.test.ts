@@ -101,8 +101,8 @@ describe("npm test", () => {
       setupFiles: [join(ROOT, "local/testing/runner/property-seed.ts")],
       provide: { propertySeed: inject("propertySeed") },
     };
-    const code = `import fc from "fast-check";
-      it("draws", () => expect.fail("drew " + fc.sample(fc.nat(), 5)));`;
+    const code = `import * as fc from "fast-check";
+      it("draws", async () => expect.fail("drew " + await fc.sample(fc.nat(), 5)));`;
     const draws = (await run([code], { config })).stderr.match(/drew [\d,]+/g);
     expect(draws).toEqual([draws?.[0], draws?.[0]]);
   });

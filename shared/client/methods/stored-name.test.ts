@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it, onTestFinished, vi } from "vitest";
 import { NAME, PLAIN_NAME } from "../../kernel/name-rule.ts";
 import { originalName, storedName } from "./stored-name.ts";
@@ -38,7 +38,7 @@ describe("storedName", () => {
     expect,
   }) => {
     const unit = fc.constantFrom(..."a.=F/ä😀\n", "\ud83d", "\udc00", "\ufffd", "x".repeat(59));
-    const strings = fc.sample(fc.string({ unit, minLength: 1, maxLength: 8 }), {
+    const strings = await fc.sample(fc.string({ unit, minLength: 1, maxLength: 8 }), {
       seed: 1,
       numRuns: 1_000,
     });

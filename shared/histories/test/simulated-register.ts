@@ -3,7 +3,7 @@
  * Random histories of a register that concurrent clients read and write. Each call takes effect at one moment between
  * its start and its end. Optionally, some calls get a wrong result.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { RegisterOperation, RegisterResult } from "../register-check.ts";
 
 export interface SimulatedCall {

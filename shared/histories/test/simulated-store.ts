@@ -3,7 +3,7 @@
  * Random histories of one key of a key-value store with conditional writes. Each call takes effect at one moment
  * between its start and its end. Optionally, some results are wrong.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Operation } from "../history.ts";
 import type {
   Condition,

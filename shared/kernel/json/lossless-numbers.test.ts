@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { parseExactly, roundedJson } from "./lossless-numbers.ts";
 
@@ -19,14 +19,14 @@ describe("lossless JSON", () => {
     );
   });
 
-  it("preserves any number, and the value of any other JSON", ({ expect }) => {
+  it("preserves any number, and the value of any other JSON", async ({ expect }) => {
     const digits = fc.stringMatching(/^-?(?:0|[1-9]\d{0,20})(?:\.\d{1,20})?(?:[eE][+-]?\d{1,2})?$/);
-    fc.assert(
+    await fc.assert(
       fc.property(digits, (number) => {
         expect(exactly(`[${number}]`)).toBe(`[${number}]`);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.json(), (json) => {
         expect(JSON.parse(exactly(json))).toEqual(JSON.parse(json));
       }),

@@ -1,12 +1,12 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { exceedsDepth } from "./exceeds-depth.ts";
 import { measureJson } from "./measure-json.ts";
 
 describe("measuring JSON text", () => {
-  it("finds the depth that the parsed value has", ({ expect }) => {
+  it("finds the depth that the parsed value has", async ({ expect }) => {
     const stringUnit = fc.constantFrom('"', "\\", "[", "}", "a");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.jsonValue({ stringUnit }), (value) => {
         const { depth } = measureJson(JSON.stringify(value));
         expect(exceedsDepth(value, depth)).toBe(false);

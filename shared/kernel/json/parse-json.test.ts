@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { parseJson } from "./parse-json.ts";
 
@@ -58,8 +58,8 @@ describe("parsing JSON", () => {
     });
   }
 
-  it("finds the position of an unexpected token anywhere in the text", ({ expect }) => {
-    fc.assert(
+  it("finds the position of an unexpected token anywhere in the text", async ({ expect }) => {
+    await fc.assert(
       fc.property(fc.json(), fc.json(), (before, after) => {
         const column = `[${before},`.length + 1;
         expect(parseFault(`[${before},?${after}]`)).toContain(`at line 1, column ${column}: `);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { assign, countLoads, join, leave, REPLICAS } from "./assignment.ts";
 import { PARTITIONS, partitionOf } from "./partition.ts";
@@ -32,10 +32,10 @@ describe("the ring", () => {
     });
   }
 
-  it("does not depend on the order of the nodes", ({ expect }) => {
+  it("does not depend on the order of the nodes", async ({ expect }) => {
     const nodes = named(7);
     const expected = assign(nodes);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(nodes, { minLength: 7 }), (shuffled) => {
         expect(assign(shuffled)).toEqual(expected);
       }),
@@ -62,8 +62,8 @@ describe("the ring", () => {
     });
   }
 
-  it("stays even and complete after any joins and leaves", ({ expect }) => {
-    fc.assert(
+  it("stays even and complete after any joins and leaves", async ({ expect }) => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(9), { maxLength: 12 }), (changes) => {
         let nodes = named(4);
         let assignment = assign(nodes);

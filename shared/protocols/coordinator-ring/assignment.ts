@@ -122,7 +122,7 @@ export function withBalancedLeaders(assignment: Assignment): Assignment {
 function balanceLeaders(assignment: string[][], names: readonly string[]): void {
   const { led } = countLoads(assignment);
   const leaderships = (node: string) => led.get(node) ?? 0;
-  for (let hasChanged = true; hasChanged; ) {
+  for (let hasChanged = true; hasChanged;) {
     hasChanged = false;
     for (const [partition, nodes] of assignment.entries()) {
       const [leader = "", ...followers] = nodes;

@@ -88,7 +88,7 @@ describe("a listing of keys", () => {
       }
       const listed: string[] = [];
       let after: string | null = null;
-      for (let isLast = false; !isLast; ) {
+      for (let isLast = false; !isLast;) {
         nodes.dead = nodes.pick(["", ...NODES]);
         const page = await nodes.list({ after, limit: nodes.pick([1, 7, 40]) });
         listed.push(...page.keys);

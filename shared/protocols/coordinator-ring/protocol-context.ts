@@ -118,11 +118,7 @@ export async function withRejectionAsCause<Result>(
 
 /** Why a call failed although some nodes responded. Used as the `storeCode` of an UpstreamError. */
 export type RingFault =
-  | "STALE_EPOCH"
-  | "NO_LEADER"
-  | "TOO_FEW_REPLICAS"
-  | "CLOSED"
-  | "TOO_MANY_OPS";
+  "STALE_EPOCH" | "NO_LEADER" | "TOO_FEW_REPLICAS" | "CLOSED" | "TOO_MANY_OPS";
 
 export function ringError(fault: RingFault, outcome: UpstreamError["outcome"]): UpstreamError {
   return new UpstreamError({ dependency: "redis", fault: "refused", storeCode: fault, outcome });

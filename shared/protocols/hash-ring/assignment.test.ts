@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { hash32 } from "../../kernel/encoding/hash32.ts";
 import { type Assignment, assign, countLoads, join, leave } from "./assignment.ts";
@@ -52,10 +52,10 @@ describe("assignment", () => {
     },
   );
 
-  it("gives all members the same number of slots, or one more, after any joins and leaves", ({
+  it("gives all members the same number of slots, or one more, after any joins and leaves", async ({
     expect,
   }) => {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 16, max: 300 }), history, (slots, names) => {
         for (const step of historyOf(assign(["shard-1", "shard-2"], slots), names)) {
           const loads = [...countLoads(step).values()];
@@ -66,8 +66,8 @@ describe("assignment", () => {
     );
   });
 
-  it("never moves a slot between two members that stay", ({ expect }) => {
-    fc.assert(
+  it("never moves a slot between two members that stay", async ({ expect }) => {
+    await fc.assert(
       fc.property(history, (names) => {
         const steps = historyOf(assign(["shard-1", "shard-2"], 128), names);
         for (const [index, step] of steps.entries()) {
@@ -84,9 +84,9 @@ describe("assignment", () => {
     );
   });
 
-  it("does not depend on the order of the members", ({ expect }) => {
+  it("does not depend on the order of the members", async ({ expect }) => {
     const members = names(5);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(members, { minLength: 5 }), (shuffled) => {
         expect(assign(shuffled, 64)).toEqual(assign(members, 64));
       }),
@@ -96,8 +96,8 @@ describe("assignment", () => {
 });
 
 describe("hashRing", () => {
-  it("contains every member once, and keeps its order when a member leaves", ({ expect }) => {
-    fc.assert(
+  it("contains every member once, and keeps its order when a member leaves", async ({ expect }) => {
+    await fc.assert(
       fc.property(fc.double({ min: 0, max: 0.999_999, noNaN: true }), (place) => {
         const order = hashRing(names(6)).after(place);
         expect([...order].sort()).toEqual(names(6));

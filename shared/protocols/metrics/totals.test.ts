@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { addCounters, COUNTERS_MAX, type Counters } from "./totals.ts";
 
@@ -11,8 +11,8 @@ const countOf = (all: Counters, name: string) =>
   Object.entries(all).find(([each]) => each === name)?.[1] ?? 0;
 
 describe("adding counters", () => {
-  it("sums each counter, in any order", ({ expect }) => {
-    fc.assert(
+  it("sums each counter, in any order", async ({ expect }) => {
+    await fc.assert(
       fc.property(fc.array(counters, { maxLength: 5 }), (deltas) => {
         const sum = deltas.reduce(addCounters, {});
         const reversed = deltas.toReversed().reduce(addCounters, {});

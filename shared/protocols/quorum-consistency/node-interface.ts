@@ -25,8 +25,7 @@ export type VotingStatus = { readonly kind: "voting"; readonly epoch: string } |
 
 /** Like `VotingStatus`, but read from a single stripe. `born` is the ballot of the epoch in which the node was admitted. */
 export type ProbeResult =
-  | { readonly kind: "voting"; readonly epoch: string; readonly born: string }
-  | NoVote;
+  { readonly kind: "voting"; readonly epoch: string; readonly born: string } | NoVote;
 
 /** Every call may be sent twice and may arrive late. */
 export interface Node extends Voter {

@@ -52,9 +52,7 @@ export interface MajorityRead<RecordReply> {
 }
 
 export type ReadDecision<RecordReply> =
-  | MajorityRead<RecordReply>
-  | DivergentRead<RecordReply>
-  | RoundFailure;
+  MajorityRead<RecordReply> | DivergentRead<RecordReply> | RoundFailure;
 
 export function evaluateReads<RecordReply extends RecordReplyHead>(
   replies: readonly VoterReply<RecordReply | NoVote>[],

@@ -63,7 +63,7 @@ describe.each([
     );
     for (const prefix of [...IDS, "ac", "user259", "~", "%", "é"]) {
       const listed: string[] = [];
-      for (let after: string | null = ""; after !== null; ) {
+      for (let after: string | null = ""; after !== null;) {
         const page = await list(prefix, { after, limit: 3 });
         listed.push(...page.items.map(({ id }) => id));
         after = page.next;

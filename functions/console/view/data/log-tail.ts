@@ -14,7 +14,7 @@ export async function loadLatest<Page extends { readonly next: number }, LogEntr
   getEntries: (page: Page) => readonly LogEntry[],
 ): Promise<LoadResult<readonly LogEntry[]>> {
   let latest: readonly LogEntry[] = [];
-  for (let after = 0; ; ) {
+  for (let after = 0; ;) {
     const { data, error } = await read({ after, limit: PAGE_SIZE });
     if (data === undefined) return { error };
     const entries = getEntries(data);

@@ -56,7 +56,7 @@ const PAGE = readFileSync(new URL("../../../../docs/failure-modes.md", import.me
 
 /** Repeats the call until the isolate has seen ten seconds of failures, of which `seenMs` have passed. */
 async function learnOfOutage(site: Site, call: Call, seenMs = 0): Promise<void> {
-  for (const endMs = Date.now() + 10_000 - seenMs; ; ) {
+  for (const endMs = Date.now() + 10_000 - seenMs; ;) {
     await site.measure(() => sleep(2_000));
     if (Date.now() >= endMs) return;
     await site.measure(() => call(site));

@@ -37,19 +37,9 @@ import { session, signInOrThrow } from "../../../session-store/index.ts";
 import { type Kv, patterns } from "../../index.ts";
 
 export type Store =
-  | "redis"
-  | "postgres"
-  | "node"
-  | `node-${string}`
-  | "shard"
-  | "replica"
-  | "object";
+  "redis" | "postgres" | "node" | `node-${string}` | "shard" | "replica" | "object";
 export type State =
-  | "up"
-  | "dead"
-  | "hanging"
-  | { readonly delayMs: number }
-  | { readonly error: string };
+  "up" | "dead" | "hanging" | { readonly delayMs: number } | { readonly error: string };
 export type Transport = "library" | "HTTP client";
 
 export const POLICY = {

@@ -319,5 +319,5 @@ export const app = new Hono<{ Bindings: Env }>()
   .route("/mounted/bloom-sstable", bloomSstable({ caller }))
   .post("/control/:name", async (c) => {
     const control = Reflect.get(controls(c.env), c.req.param("name"));
-    return Response.json((await control(...(await c.req.json()))) ?? null);
+    return Response.json((await control(...(await c.req.json<unknown[]>()))) ?? null);
   });

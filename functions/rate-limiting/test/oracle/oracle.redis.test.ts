@@ -38,7 +38,7 @@ async function runLane(
   const fixture = createFixture(redis, { storeClock: () => nowMs });
   const differences: unknown[] = [];
   let passed = 0;
-  for (let done = 0; done < checks; ) {
+  for (let done = 0; done < checks;) {
     nowMs += [0, 0, 1, 5, 300, 40_000][upTo(6)] ?? 0;
     const chosen = new Set(Array.from({ length: 1 + upTo(CHECKS_MAX) }, () => upTo(KEYS)));
     const asked = [...chosen].map((key): OracleCheck => {

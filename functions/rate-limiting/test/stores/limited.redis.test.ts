@@ -32,7 +32,7 @@ async function stored(
 
 async function pagesOf(fixture: Fixture, policy: Policy): Promise<(readonly LimitedKey[])[]> {
   const pages: (readonly LimitedKey[])[] = [];
-  for (let place: ScanPosition | null = parseCursor(""); place !== null; ) {
+  for (let place: ScanPosition | null = parseCursor(""); place !== null;) {
     const { items, next } = await listLimited(
       fixture.request({ deadlineMs: 50_000 }),
       policy,

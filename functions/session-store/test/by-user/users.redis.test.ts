@@ -11,7 +11,7 @@ const { redis } = useTestStores("redis");
 
 async function usersOf(fixture: Fixture, tenants = ["test"]): Promise<ListedUser[]> {
   const users: ListedUser[] = [];
-  for (let place: UsersCursor | null = { tenantIndex: 0, from: "0" }; place !== null; ) {
+  for (let place: UsersCursor | null = { tenantIndex: 0, from: "0" }; place !== null;) {
     const page = await listUsers(fixture.request(), tenants, place);
     users.push(...page.items);
     place = page.next;

@@ -27,14 +27,7 @@ export type Refused = [
 type Callback = (...args: never) => unknown;
 /** Types that contain none of the package's options. */
 type Foreign =
-  | AbortSignal
-  | ArrayBuffer
-  | Blob
-  | Callback
-  | Context
-  | Request
-  | Response
-  | Uint8Array;
+  AbortSignal | ArrayBuffer | Blob | Callback | Context | Request | Response | Uint8Array;
 
 /** The options that reject `undefined`, across the functions of a module or an object. */
 type OptionsOf<Functions> = {

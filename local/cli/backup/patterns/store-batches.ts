@@ -84,7 +84,7 @@ async function findMissing(
   const missing = new Map(lines.map((line) => [line.entry.key, line]));
   let unseen = [...missing.keys()];
   const range = { end: `${unseen.at(-1)}\0`, values: "false", limit: LISTED_KEYS_MAX } as const;
-  for (let cursor: string | null = ""; cursor !== null && unseen.length > 0; ) {
+  for (let cursor: string | null = ""; cursor !== null && unseen.length > 0;) {
     // Moving `start` skips the keys that have been added in between, of which there may be millions.
     const position: { cursor: string; start: string } = { cursor, start: unseen[0] ?? "" };
     const { data, error } = await client.request("GET /bloom-sstable/stores/{store}/keys", {

@@ -16,7 +16,7 @@ import { PAGE_SIZE } from "./key-values.ts";
 /** The names of the stores of bloom-sstable. @throws ServiceFailed */
 export async function listStores(client: TargetClient): Promise<string[]> {
   const stores: string[] = [];
-  for (let cursor: string | null = ""; cursor !== null; ) {
+  for (let cursor: string | null = ""; cursor !== null;) {
     const query: { cursor: string; limit: number } = { cursor, limit: PAGE_SIZE };
     const { data, error } = await client.request("GET /bloom-sstable/stores", { query });
     if (data === undefined) throw new ServiceFailed(error);
@@ -69,7 +69,7 @@ export async function assertStoreExists(client: TargetClient, store: string): Pr
 /** A damaged store has keys. @throws ServiceFailed */
 export async function hasKeys(client: TargetClient, store: string): Promise<boolean> {
   // A page can be empty if it has scanned only deleted keys.
-  for (let cursor: string | null = ""; cursor !== null; ) {
+  for (let cursor: string | null = ""; cursor !== null;) {
     const page: { cursor: string; limit: number } = { cursor, limit: 1 };
     const { data, error } = await client.request("GET /bloom-sstable/stores/{store}/keys", {
       path: { store },

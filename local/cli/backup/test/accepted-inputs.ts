@@ -2,7 +2,7 @@
  * @module
  * Generators for everything that the API accepts and a backup must hold. Each reaches the limits of its input.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LIMITS } from "../../../../shared/limits.ts";
 
 const optional = <Value>(value: fc.Arbitrary<Value>) =>

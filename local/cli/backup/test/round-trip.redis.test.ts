@@ -6,7 +6,7 @@
 import { hash } from "node:crypto";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeAll, expect, inject, it } from "vitest";
 import { createClient } from "../../../../shared/client/index.ts";
 import { deadlineAfter } from "../../../../shared/kernel/deadline.ts";
@@ -48,12 +48,12 @@ beforeAll(async () => {
 });
 
 /** Values with distinct names. They share one export, because an export per value would take minutes. */
-function sample<Value>(
+async function sample<Value>(
   value: fc.Arbitrary<Value>,
   nameField: keyof Value,
   numRuns: number,
-): Value[] {
-  const values = fc.sample(value, { seed: SEED, numRuns, unbiased: true });
+): Promise<Value[]> {
+  const values = await fc.sample<Value>(value, { seed: SEED, numRuns, plugins: [fc.unbiased()] });
   return [...new Map(values.map((one) => [one[nameField], one])).values()];
 }
 
@@ -126,7 +126,7 @@ async function expectRoundTrip(
 
 it.for(KEY_VALUE_NAMES)("the keys of %s survive", async (pattern) => {
   const keys = `/${pattern}${pattern === "bloom-sstable" ? "/stores/files" : ""}/keys`;
-  const records = [...sample(accepted.keyRecord, "key", 25), ...accepted.specialKeyRecords];
+  const records = [...(await sample(accepted.keyRecord, "key", 25)), ...accepted.specialKeyRecords];
   for (const { key, contentType, value, ttlMs } of records) {
     const headers = { "Kv-Content-Type": encodeURIComponent(contentType) };
     await send("PUT", `${keys}/${encodeURIComponent(key)}${query("ttlMs", ttlMs)}`, {
@@ -141,7 +141,7 @@ it.for(KEY_VALUE_NAMES)("the keys of %s survive", async (pattern) => {
   });
   await expectRoundTrip(pattern, async (tenant) => {
     const listed = new Map<string, unknown>();
-    for (let cursor = ""; cursor !== null; ) {
+    for (let cursor = ""; cursor !== null;) {
       const page = JSON.parse(await get(tenant, `${keys}?cursor=${encodeURIComponent(cursor)}`));
       for (const { key, contentType, valueBase64, expiresInMs } of page.items) {
         listed.set(key, [
@@ -213,7 +213,7 @@ it("a restore skips an item that SQL has enlarged, but no other invalid line", a
 });
 
 it("items survive", async () => {
-  const items = sample(accepted.item, "id", 40);
+  const items = await sample(accepted.item, "id", 40);
   for (const { id, value } of items) await send("PUT", `/cache-aside/items/${id}`, { body: value });
   await expectRoundTrip("cache-aside", (tenant) =>
     Promise.all(items.map(({ id }) => get(tenant, `/cache-aside/items/${id}`))),
@@ -221,7 +221,7 @@ it("items survive", async () => {
 });
 
 it("boards survive", async () => {
-  const boards = sample(accepted.board, "board", 12);
+  const boards = await sample(accepted.board, "board", 12);
   for (const { board, definition, ranks, entries } of boards) {
     await put(`/leaderboard/boards/${board}`, { ...definition, ...ranks });
     for (const { metadata, ...score } of entries) {
@@ -245,7 +245,7 @@ it("boards survive", async () => {
 });
 
 it("policies survive", async () => {
-  const policies = sample(accepted.policy, "policy", 25);
+  const policies = await sample(accepted.policy, "policy", 25);
   for (const { policy, revision, common, specific } of policies) {
     await put(`/rate-limiting/policies/${policy}${query("revision", revision)}`, {
       ...common,
@@ -259,7 +259,7 @@ it("policies survive", async () => {
 
 it("topics and groups survive", async () => {
   const paths: string[] = [];
-  for (const { topic, definition, groups } of sample(accepted.topic, "topic", 8)) {
+  for (const { topic, definition, groups } of await sample(accepted.topic, "topic", 8)) {
     const at = `/line-streams/topics/${topic}`;
     await put(at, definition);
     for (const { group, revision, definition } of groups) {

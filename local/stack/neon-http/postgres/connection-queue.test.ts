@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { type Admission, ConnectionQueue } from "./connection-queue.ts";
 
@@ -70,7 +70,7 @@ describe("ConnectionQueue", () => {
   }) => {
     const steps = fc.array(fc.constantFrom("enter", "leave", "abort"), { maxLength: 40 });
     await fc.assert(
-      fc.asyncProperty(fc.integer({ min: 1, max: 3 }), steps, async (slots, script) => {
+      fc.property(fc.integer({ min: 1, max: 3 }), steps, async (slots, script) => {
         const subject = line(slots, 4);
         let inside = 0;
         let waiting: { abort: () => void; entry: Promise<Admission> }[] = [];

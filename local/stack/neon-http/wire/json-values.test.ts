@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { ArrayTextError, toJson } from "./json-values.ts";
 
@@ -60,9 +60,9 @@ describe("toJson", () => {
     }
   });
 
-  it("round-trips any array of strings", ({ expect }) => {
+  it("round-trips any array of strings", async ({ expect }) => {
     const item = fc.option(fc.string({ unit: "grapheme" }), { nil: null });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.array(item, { minLength: 1, maxLength: 4 }), { maxLength: 4 }),
         (rows) => {

@@ -10,8 +10,7 @@ import type { Command } from "../command.ts";
 export const PIPELINE_COMMANDS_MAX = 100_000;
 
 export type Parsed<T> =
-  | { readonly kind: "ok"; readonly value: T }
-  | { readonly kind: "bad"; readonly error: string };
+  { readonly kind: "ok"; readonly value: T } | { readonly kind: "bad"; readonly error: string };
 
 /** Parses one command, such as `["SET", "key", "value", "EX", 100]`. */
 export function parseCommand(body: Buffer): Parsed<Command> {

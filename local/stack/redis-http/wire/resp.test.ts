@@ -26,11 +26,11 @@ const replies: { readonly reply: fc.Arbitrary<string> } = fc.letrec((tie) => ({
 const reply: fc.Arbitrary<string> = replies.reply;
 
 describe("ReplySplitter", () => {
-  it("returns each reply with the chunk that completes it, wherever the chunks end", ({
+  it("returns each reply with the chunk that completes it, wherever the chunks end", async ({
     expect,
   }) => {
     const sizes = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 });
-    void fc.assert(
+    await fc.assert(
       fc.property(fc.array(reply, { maxLength: 5 }), sizes, (texts, sizes) => {
         const bytes = Buffer.from(texts.join(""));
         const ends = texts.map((_, last) => texts.slice(0, last + 1).join("").length);

@@ -71,7 +71,7 @@ export class HeldMessages extends Map<string, HeldMessage> {
     // Start the heartbeat thread now, so that it is running when the first message arrives.
     this.#notifyHeartbeatThread();
     try {
-      for (let sentAtMs = clock(); !stopSignal.aborted; ) {
+      for (let sentAtMs = clock(); !stopSignal.aborted;) {
         const dueAtMs = sentAtMs + visibilityMs / EXTENSIONS_PER_TIMEOUT;
         await sleepUntilRenewal(dueAtMs - clock(), { clock, signal: stopSignal }, visibilityMs);
         sentAtMs = clock();

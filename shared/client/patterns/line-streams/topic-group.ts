@@ -40,7 +40,7 @@ export interface Group<Payload = unknown> {
    * backlog is. After the abort, the consumer finishes at most `parallel` messages, or that many per busy partition of an ordered
    * group. Other consumers get the rest at once. A warning is logged when every running call has exceeded `visibilityMs`.
    *
-   * Messages are extended while `work` runs. If it blocks the event loop, the client warns once, and in Node 20.16 or later, Bun
+   * Messages are extended while `work` runs. If it blocks the event loop, the client warns once, and in Node, Bun
    * and Deno a thread keeps extending them for up to 10 minutes. Browsers, Workers and clients with the `fetch` option have no
    * such thread: choose a `visibilityMs` longer than the computation.
    *
