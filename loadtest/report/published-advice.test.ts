@@ -143,11 +143,6 @@ describe("the prose has exactly the figures of the published run", () => {
       ],
       "The other five": [
         listPrice("distributed-lock", "kv.lock"),
-        ...[
-          "a webhook, in a backlog",
-          "a webhook, in a backlog, 500 ms handler",
-          "consumers(), after a pause",
-        ].map((to) => listPrice("line-streams", "send a message", `deliver to ${to}`)),
         twoDigits(1_000 / (LOCKED_ROUND_TRIPS * lock.delayMs)),
         ...results.limiters.map(({ meanMs }) => roughTimeText(meanMs.value)),
       ],
