@@ -57,8 +57,8 @@ function referencedTypes(checker: Checker, exported: readonly TypeSymbol[]): Typ
     const symbol = found && original(checker, found);
     if (symbol && isOurs(symbol)) {
       reached.add(symbol);
-      // After `extends` or `keyof`, only the members of a type appear in signatures.
-      if (is.isTypeReferenceNode(node.parent) && !isKeyof(node.parent.parent)) named.add(symbol);
+      if (is.isTypeReferenceNode(node.parent) && !showsOnlyMembers(node.parent.parent))
+        named.add(symbol);
     }
     node.forEachChild(visit);
   };
@@ -74,8 +74,10 @@ const isReference = ({ parent }: Node) =>
   is.isExpressionWithTypeArguments(parent) ||
   is.isTypeQueryNode(parent);
 
-const isKeyof = (node: Node) =>
-  is.isTypeOperatorNode(node) && node.operator === SyntaxKind.KeyOfKeyword;
+/** After `extends` or `keyof`, only the members of a type appear in signatures. */
+const showsOnlyMembers = (node: Node) =>
+  is.isHeritageClause(node) ||
+  (is.isTypeOperatorNode(node) && node.operator === SyntaxKind.KeyOfKeyword);
 
 /** Whether it is declared in `declare global`, and so needs no import. */
 function isGlobal({ declarations }: TypeSymbol): boolean {
