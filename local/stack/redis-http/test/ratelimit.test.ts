@@ -86,7 +86,8 @@ describe("a limiter", () => {
 
   it("gets NOSCRIPT on first use, and then needs one request per call", async () => {
     await clientOf(regions[0]).scriptFlush();
-    const ratelimit = inOneRegion({ limiter: Ratelimit.slidingWindow(3, "1 d") });
+    const limiter = Ratelimit.slidingWindow(3, "1 d");
+    const ratelimit = new Ratelimit({ redis: asUpstash(clientOf(regions[0])), limiter });
     const before = requests();
     await ratelimit.limit("id");
     expect(requests() - before).toBe(2);
@@ -156,6 +157,14 @@ function clientOf(region: Fixture): Redis {
     return reply;
   });
   return client;
+}
+
+/** The limiter uses EVALSHA and key locking only if its client names a host of Upstash. The requests stay local. */
+function asUpstash(redis: Redis): Redis {
+  const client = { baseUrl: "https://test.upstash.io" };
+  return new Proxy(redis, {
+    get: (target, name) => (name === "client" ? client : Reflect.get(target, name)),
+  });
 }
 
 function inOneRegion(config: Omit<Config, "redis">): Ratelimit {
