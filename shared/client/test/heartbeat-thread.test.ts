@@ -21,14 +21,6 @@ beforeAll(async () => {
     onSeen();
     response.writeHead(307, { Location: "/elsewhere" }).end();
   });
-  // What the thread sends through a proxy arrives here, too.
-  server.on("connect", (request, socket) => {
-    seen.push(`CONNECT ${request.url}`);
-    onSeen();
-    // The program may exit before it has read the response.
-    socket.on("error", () => {});
-    socket.end("HTTP/1.1 403 Forbidden\r\n\r\n");
-  });
   await once(server.listen(0, "127.0.0.1"), "listening");
   origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 });
@@ -102,7 +94,8 @@ describe("the heartbeat thread", () => {
   it("uses the proxy that the program uses", async ({ expect }) => {
     const env = { HTTP_PROXY: origin };
     expect(await run({ options: ["--use-env-proxy"], env })).toMatchObject({ code: 0 });
-    expect(new Set(seen)).toEqual(new Set([`CONNECT ${new URL(origin).host}`]));
+    // The server is also the proxy. Only a request to a proxy has the origin in its request line.
+    expect(new Set(seen)).toEqual(new Set([`POST ${origin}/distributed-lock/s/locks/n/heartbeat`]));
   });
 
   it("does not end the process when it fails", async ({ expect }) => {
