@@ -18,6 +18,8 @@ updates:
       # A new major version of Postgres cannot open the data folders of this one.
       - dependency-name: embedded-postgres
         update-types: ["version-update:semver-major"]
+      # PGlite only reads the data folders of 0.1.0, and from 0.6 on it has a later Postgres that cannot.
+      - dependency-name: "@electric-sql/*"
       - dependency-name: hono-4
         update-types: ["version-update:semver-major"]
   - package-ecosystem: npm

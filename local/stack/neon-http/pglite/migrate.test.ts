@@ -48,6 +48,11 @@ describe("PGlite data from earlier versions", () => {
     parent = await realpath(createTempDir());
   });
 
+  // The other tests create their data with the installed PGlite, so they pass with any version of it.
+  it("is read by the same major version of Postgres that 0.1.0 ran", async ({ expect }) => {
+    expect(await readFile(join(original, "PG_VERSION"), "utf8")).toBe("18\n");
+  });
+
   it("is migrated completely, and is there on the next start", async ({ expect }) => {
     const folder = join(parent, "postgres");
     cpSync(original, folder, { recursive: true });
