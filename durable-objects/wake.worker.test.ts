@@ -95,7 +95,7 @@ describe("a LockServer", () => {
         state: { read: 6, written: 0 },
         newLock: { read: 8, written: 4 },
         // It also deletes five old requests.
-        knownLock: { read: 33, written: 10 },
+        knownLock: { read: 18, written: 10 },
         newResource: { read: 5, written: 2 },
       });
     });

@@ -64,7 +64,9 @@ export class ResourceRows {
     const evictableQuery =
       "SELECT name FROM resources WHERE name > '' AND highest < ? ORDER BY highest LIMIT ?";
     const query = `DELETE FROM resources WHERE name IN (${evictableQuery}) RETURNING highest`;
-    const evicted = this.#count.delete<{ highest: number }>(query, fence, EVICTION_BATCH_SIZE);
+    const evicted = this.#count.delete(() =>
+      readRows<{ highest: number }>(this.#sql, query, fence, EVICTION_BATCH_SIZE),
+    );
     if (evicted.length === 0) return false;
     const highest = evicted.reduce((max, row) => Math.max(max, row.highest), 0);
     if (this.#highest(EVICTED_ROW) === null) this.#count.add();

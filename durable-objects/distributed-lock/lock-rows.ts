@@ -331,10 +331,8 @@ export class LockRows {
   /** Deletes old queue positions if that is due, and returns whether another one fits. */
   #makeRoomForPosition(nowMs: number): boolean {
     if (Math.abs(nowMs - this.#positionsPrunedAtMs) > POSITION_RETENTION_MS) {
-      const oldPositionsQuery =
-        "SELECT lock, owner, request FROM places WHERE endedAtMs < ? LIMIT ?";
-      const query = `DELETE FROM places WHERE (lock, owner, request) IN (${oldPositionsQuery}) RETURNING 1`;
-      const deleted = readRows(this.#sql, query, nowMs - POSITION_RETENTION_MS, CLEANUP_BATCH_SIZE);
+      const beforeMs = nowMs - POSITION_RETENTION_MS;
+      const deleted = this.#deleteEnded("places", { beforeMs, limit: CLEANUP_BATCH_SIZE });
       // The cleanup stays due, so the next position continues it.
       if (deleted.length === CLEANUP_BATCH_SIZE) return true;
       this.#positionsPrunedAtMs = nowMs;
@@ -347,10 +345,21 @@ export class LockRows {
   /** Returns the number of deleted requests. */
   #pruneRequests(nowMs: number, limit: number): number {
     this.#requestsSincePrune = 0;
-    const oldRequestsQuery =
-      "SELECT lock, owner, request FROM requests WHERE endedAtMs < ? LIMIT ?";
-    const query = `DELETE FROM requests WHERE (lock, owner, request) IN (${oldRequestsQuery}) RETURNING 1`;
-    return this.#requestCount.delete(query, nowMs - REQUEST_DEDUP_WINDOW_MS, limit).length;
+    const beforeMs = nowMs - REQUEST_DEDUP_WINDOW_MS;
+    return this.#requestCount.delete(() => this.#deleteEnded("requests", { beforeMs, limit }))
+      .length;
+  }
+
+  /** Deletes one row at a time, because SQLite can scan the whole table for `(lock, owner, request) IN (…)`. */
+  #deleteEnded(
+    table: "requests" | "places",
+    { beforeMs, limit }: { beforeMs: number; limit: number },
+  ): RequestRef[] {
+    const query = `SELECT lock, owner, request FROM ${table} WHERE endedAtMs < ? LIMIT ?`;
+    const ended = readRows<RequestRef>(this.#sql, query, beforeMs, limit);
+    const statement = `DELETE FROM ${table} WHERE lock = ? AND owner = ? AND request = ?`;
+    for (const { lock, owner, request } of ended) this.#sql.exec(statement, lock, owner, request);
+    return ended;
   }
 
   /** Returns the number of deleted leases. */
@@ -359,7 +368,9 @@ export class LockRows {
     const oldLeasesQuery = "SELECT lock FROM leases WHERE endsAtMs < ? LIMIT ?";
     const query = `DELETE FROM leases WHERE lock IN (${oldLeasesQuery}) RETURNING lock, json`;
     const bounds = [nowMs - ENDED_LEASE_RETENTION_MS, CLEANUP_BATCH_SIZE] as const;
-    const deleted = this.#lockCount.delete<{ lock: string; json: string }>(query, ...bounds);
+    const deleted = this.#lockCount.delete(() =>
+      readRows<{ lock: string; json: string }>(this.#sql, query, ...bounds),
+    );
     for (const { lock, json } of deleted) {
       this.#leaseCache.delete(lock);
       this.#recordEnd(lock, parseLease(json), nowMs);

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../local/testing/stores/memory-sql.ts";
 import { seededRandom } from "../../shared/kernel/seeded-random.ts";
-import type { Sql } from "../sql.ts";
+import { readRows, type Sql } from "../sql.ts";
 import { RowCount } from "./row-count.ts";
 
 const ROWS_MAX = 300;
@@ -19,7 +19,7 @@ it("a table is full exactly at its limit, whenever the object restarts", ({ expe
     if (rows === ROWS_MAX) {
       timesFull += 1;
       const query = "DELETE FROM leases WHERE id IN (SELECT id FROM leases LIMIT ?) RETURNING 1";
-      rows -= count.delete(query, Math.ceil(random() * ROWS_MAX)).length;
+      rows -= count.delete(() => readRows(sql, query, Math.ceil(random() * ROWS_MAX))).length;
     } else {
       count.add();
       sql.exec("INSERT INTO leases VALUES (NULL)");

@@ -46,10 +46,10 @@ export class RowCount {
     this.#addedRows += 1;
   }
 
-  /** Runs a `DELETE … RETURNING` on the table, and returns the deleted rows. */
-  delete<Row>(query: string, ...bindings: readonly number[]): Row[] {
+  /** Calls `deleteRows`, which must return the rows that it has deleted from the table. */
+  delete<Row>(deleteRows: () => Row[]): Row[] {
     const before = this.#upperBound();
-    const deleted = readRows<Row>(this.#sql, query, ...bindings);
+    const deleted = deleteRows();
     this.#rows = before - deleted.length;
     // Otherwise the next wake would find the table full again, and count it.
     if (deleted.length > 0 && this.#storedBound >= this.#rowsMax) this.#store(this.#rows);
