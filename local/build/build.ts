@@ -27,7 +27,8 @@ const common = {
   entry: sources.filter((source) => source !== HARNESS),
   tsconfig: "local/build/tsconfig.json",
   platform: "neutral",
-  target: "es2023",
+  // `using` is compiled away, because not every framework's bundler can parse it.
+  target: "es2025",
   loader: { ".lua": "text", ".sql": "text" },
   // The build fails if the library imports a package that is not among its dependencies.
   deps: { neverBundle: [/^cloudflare:/], onlyBundle: [] },

@@ -71,7 +71,7 @@ export function fastStartupPlugin(sideEffectModules: Set<string>): Rolldown.Plug
 /** Strips the types. esbuild also renames every variable that shadows another, which `lazySchemas` relies on. */
 async function toJavaScript(source: string): Promise<string> {
   return (
-    await transform(source, { loader: "ts", format: "esm", target: "es2023", treeShaking: false })
+    await transform(source, { loader: "ts", format: "esm", target: "esnext", treeShaking: false })
   ).code;
 }
 
