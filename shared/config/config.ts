@@ -11,6 +11,7 @@
 
 import type * as z from "zod";
 import { ApiKeys, DatabaseUrl, Origins, SessionOrigins } from "./config-schema.ts";
+import { readMultiTenant } from "./multi-tenant.ts";
 import { allowsLanHttp } from "./origins.ts";
 import {
   type Bindings,
@@ -53,6 +54,7 @@ export interface Config
   readonly cookieDomain: Setting<string>;
   readonly limitStore: LimitStoreChoice;
   readonly subrequestLimit: Setting<number>;
+  readonly multiTenant: Setting<boolean>;
   /** Endpoints to which line-streams delivers messages. */
   readonly webhooks: readonly Webhook[];
   readonly durability: Durability;
@@ -76,9 +78,10 @@ export function listSettingErrors({
   lockStore,
   cookieDomain,
   subrequestLimit,
+  multiTenant,
 }: Config): SettingError[] {
-  const choices = [limitStore, lockStore, cookieDomain, subrequestLimit].map((choice) =>
-    choice?.kind === "malformed" ? choice : null,
+  const choices = [limitStore, lockStore, cookieDomain, subrequestLimit, multiTenant].map(
+    (choice) => (choice?.kind === "malformed" ? choice : null),
   );
   return [...Object.values<SettingError | null>({ ...faults }), ...choices].filter(
     (fault) => fault !== null,
@@ -104,6 +107,7 @@ export function readConfig(env: Bindings): Config {
     cookieDomain: readCookieDomain(env),
     limitStore: readLimitStore(env),
     subrequestLimit: readSubrequestLimit(env),
+    multiTenant: readMultiTenant(env),
     webhooks,
     durability: isReplicated ? "replicated" : "single-database",
     faults: {
