@@ -13,51 +13,90 @@ import { idempotent, type StepContext } from "./idempotency.ts";
 
 type PolicyWrite = CallOf<"putPolicy">;
 
-interface StoredPolicy
-  extends Pick<PolicyWrite, "definition" | "continuity" | "timeZone" | "definitionRevision"> {
+interface StoredPolicy extends Pick<PolicyWrite, "definition" | "continuity" | "timeZone"> {
   readonly revision: number;
   readonly since: number;
+  readonly definitionRevision: number;
   readonly declared?: PolicyRow["declared"];
+  readonly lastReplacement?: Replacement | undefined;
+}
+
+/** The history of `shared/redis/replacements.lua`. */
+interface Replacement {
+  readonly count: number;
+  readonly atMs: number;
+  readonly replaced: string;
 }
 
 const POLICIES_ROW = "policies";
+const REPLACEMENT_TTL_MS = 86_400_000;
 
 export function putPolicy(context: StepContext, requested: PolicyWrite): ReplyOf<"putPolicy"> {
   return idempotent(context, requested, () => {
-    const { name, definition, continuity, timeZone } = requested;
+    const { name, definition, continuity, definitionRevision } = requested;
     const policies = context.rows.named(POLICIES_ROW);
     const stored = policies.get<StoredPolicy>(name);
-    if (!stored && policies.entries.length >= requested.policiesMax) return { kind: "too_many" };
-    const kind = stored ? classifyWrite(stored, requested) : "created";
-    const definitionRevision = Math.max(
-      requested.definitionRevision,
-      stored?.definitionRevision ?? 0,
-    );
-    if (stored && kind !== "changed") {
-      if (kind === "differs" || definitionRevision === stored.definitionRevision) {
-        return { kind, ...toPolicyRow(stored) };
-      }
-      policies.set(name, { ...stored, definitionRevision, declared: undefined });
-      return { kind, ...toPolicyRow(stored), definitionRevision };
+    if (!stored) {
+      if (policies.entries.length >= requested.policiesMax) return { kind: "too_many" };
+      const settings = newSettings(context, requested);
+      const policy = {
+        ...settings,
+        since: settings.revision,
+        definitionRevision: definitionRevision ?? 0,
+        declared: definitionRevision === null ? undefined : definition,
+      };
+      policies.set(name, policy);
+      return { kind: "created", replacements: 0, ...toPolicyRow(policy) };
     }
-    const revision = nextRevision(context);
-    const since = stored?.since ?? revision;
-    const policy = { revision, since, definition, continuity, timeZone, definitionRevision };
-    const isOverride = stored && requested.definitionRevision === 0 && definitionRevision > 0;
-    const declared = isOverride ? (stored.declared ?? stored.definition) : undefined;
-    policies.set(name, { ...policy, declared });
-    return { kind, ...toPolicyRow(policy) };
+    const untouched = { replacements: 0, ...toPolicyRow(stored) };
+    if (definitionRevision && definitionRevision < stored.definitionRevision)
+      return { kind: "unchanged", ...untouched };
+    if (!`${stored.continuity}/`.startsWith(`${continuity}/`))
+      return { kind: "differs", ...untouched };
+    const policy = updated(context, stored, requested);
+    if (policy !== stored) policies.set(name, policy);
+    const hasReplaced = policy.lastReplacement !== stored.lastReplacement;
+    return {
+      kind: policy.revision === stored.revision ? "unchanged" : "changed",
+      replacements: hasReplaced ? (policy.lastReplacement?.count ?? 0) : 0,
+      ...toPolicyRow(policy),
+    };
   });
 }
 
-function classifyWrite(stored: StoredPolicy, requested: PolicyWrite) {
-  const revisionsBehind = stored.definitionRevision - requested.definitionRevision;
-  const hasRevision = requested.definitionRevision > 0;
-  if (hasRevision && revisionsBehind > 0) return "unchanged";
-  if (stored.continuity !== requested.continuity) return "differs";
-  if (stored.definition === requested.definition) return "unchanged";
-  if (!hasRevision || revisionsBehind < 0) return "changed";
-  return stored.declared === requested.definition ? "unchanged" : "same_revision";
+/** Returns `stored` itself if there is nothing to write. */
+function updated(context: StepContext, stored: StoredPolicy, requested: PolicyWrite): StoredPolicy {
+  const { definition, definitionRevision } = requested;
+  const lastDeclared = stored.declared ?? stored.definition;
+  const applied = () =>
+    stored.definition === definition ? stored : { ...stored, ...newSettings(context, requested) };
+  if (definitionRevision === null) {
+    const isUnrecorded = stored.definitionRevision > 0 && stored.declared === undefined;
+    return isUnrecorded ? { ...applied(), declared: lastDeclared } : applied();
+  }
+  const declaration = { definitionRevision, declared: definition };
+  if (lastDeclared !== definition) {
+    const last = stored.lastReplacement;
+    const isReversal =
+      last?.replaced === definition && context.nowMs - last.atMs < REPLACEMENT_TTL_MS;
+    const count = isReversal ? last.count + 1 : 1;
+    const lastReplacement = { count, atMs: context.nowMs, replaced: lastDeclared };
+    return { ...applied(), ...declaration, lastReplacement };
+  }
+  if (definitionRevision > stored.definitionRevision)
+    return { ...(stored.definitionRevision > 0 ? applied() : stored), ...declaration };
+  return stored.declared === undefined ? { ...stored, declared: definition } : stored;
+}
+
+function newSettings(context: StepContext, { definition, continuity, timeZone }: PolicyWrite) {
+  const [, algorithm, , , burst] = definition.split(" ");
+  return {
+    revision: nextRevision(context),
+    definition,
+    // In the stored format, that of a token bucket ends with its burst, which `putPolicy` does not compare.
+    continuity: algorithm === "token-bucket" ? `${continuity}/${burst}` : continuity,
+    timeZone,
+  };
 }
 
 function nextRevision({ rows }: StepContext): number {

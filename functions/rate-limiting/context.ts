@@ -8,6 +8,7 @@ import type {
   CallOf,
   ExpectedPolicy,
   IdempotentWrite,
+  PolicyRow,
   ReplyOf,
   StepName,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
@@ -54,8 +55,8 @@ export interface LimitStore {
    * matches the stored policy.
    */
   expecting(expected: ExpectedPolicy, onStored: OnStored): LimitStore;
-  /** Reads the revision of a policy's definition, or 0 if it has none. A replica may serve this read. */
-  definitionRevision(name: string, timeout: Timeout): Promise<number>;
+  /** Reads what code has declared for a policy. A replica may serve this read. */
+  declaration(name: string, timeout: Timeout): Promise<Omit<PolicyRow, "text">>;
 }
 
 /** A plain number is the timeout for a nearby store. For a distant store, the timeout may grow up to the deadline. */

@@ -8,7 +8,13 @@ import { REFRESH_TIMEOUT_MS } from "../../shared/client/limits.ts";
 import { decodedRead } from "../../shared/redis/reply.ts";
 import type { LimiterContext, LimitStore } from "./context.ts";
 import { cachedPolicy, cachePolicyText, lastKnownPolicies } from "./policies.ts";
-import { definitionText, type Policy, type PolicyDefinition, parsePolicy } from "./policy.ts";
+import {
+  continuityKey,
+  definitionText,
+  type Policy,
+  type PolicyDefinition,
+  parsePolicy,
+} from "./policy.ts";
 
 /** The definition that `kv.rateLimit` was given. */
 export interface CarriedPolicy {
@@ -23,6 +29,7 @@ export interface CarriedPolicy {
 interface Verification {
   readonly name: string;
   readonly definition: PolicyDefinition;
+  /** 0 if the definition names none. */
   readonly revision: number;
   readonly onOutdated: () => void;
 }
@@ -68,8 +75,8 @@ export function guessPolicy(
 }
 
 /**
- * Runs a check, and calls `onOutdated` if the stored policy differs from the caller's definition or revision. The
- * check's script does not see the revision, so that is read in the same round trip.
+ * Runs a check, and calls `onOutdated` unless the caller's definition is the one that was declared last. The
+ * check's script does not see the declaration, so that is read in the same round trip.
  */
 export async function withVerification<Result extends { readonly kind: string }>(
   context: LimiterContext,
@@ -77,14 +84,15 @@ export async function withVerification<Result extends { readonly kind: string }>
   check: () => Promise<Result>,
 ): Promise<Result> {
   // If this read fails, the caller stores the definition, and logs it if that fails too.
-  const storedRevision = context.store
-    .definitionRevision(name, REFRESH_TIMEOUT_MS)
-    .catch(() => null);
+  const reading = context.store.declaration(name, REFRESH_TIMEOUT_MS).catch(() => null);
   const result = await check();
   if (result.kind !== "judged") return result;
   const stored = cachedPolicy(context, name);
-  if ((await storedRevision) !== revision || !stored || !isSameDefinition(stored, definition))
-    onOutdated();
+  const last = await reading;
+  const isDeclared =
+    last?.declared === definitionText(definition) &&
+    (revision === 0 || revision === last.definitionRevision);
+  if (!isDeclared || !stored || continuityKey(stored) !== continuityKey(definition)) onOutdated();
   return result;
 }
 

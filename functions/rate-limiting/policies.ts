@@ -21,26 +21,28 @@ import {
 export const POLICIES_MAX = 1_000;
 
 export interface StoredPolicy extends Policy {
-  /** The highest revision that a caller has sent with a definition. It does not affect any count. */
+  /** The revision that the definition was declared with, if any. It does not affect any count. */
   readonly definitionRevision?: number;
-  /** The settings that came with that revision, if an operator has changed them since. Only reads return them. */
+  /** The settings that code declared last, if it ever has. Only reads return them. */
   readonly declared?: Pick<PolicyDefinition, "limit" | "windowMs" | "burst" | "onError">;
 }
 
 export type PutPolicyResult =
-  | { readonly kind: "created" | "changed" | "unchanged"; readonly policy: StoredPolicy }
+  | {
+      readonly kind: "created" | "changed" | "unchanged";
+      readonly policy: StoredPolicy;
+      /** How many times in a row this declaration and the one that it replaced have replaced each other. */
+      readonly replacements?: number;
+    }
   /** A policy with this name exists, and its counts cannot be carried over (see `continuityKey`). */
   | { readonly kind: "differs"; readonly policy: StoredPolicy }
-  /** Another definition is stored with this `definitionRevision`. */
-  | { readonly kind: "same_revision"; readonly policy: StoredPolicy }
   | { readonly kind: "too_many" };
 
 /**
  * Creates or changes a policy. One round trip.
  *
- * @param definitionRevision 1 or higher. If given, only a definition with a lower revision or without one is replaced,
- * and a policy with a higher revision is `unchanged`. If omitted, the stored revision is preserved, and the
- * definition that came with it is `unchanged` from then on, so that code and operator can disagree
+ * @param definitionRevision makes the call a declaration, which applies if it differs from the last one. 0 if it names
+ * no revision. If omitted, the call is an operator's change, which always applies. See put-policy.lua
  */
 export async function putPolicy(
   context: LimiterContext,
@@ -53,7 +55,7 @@ export async function putPolicy(
     definition: definitionText(definition),
     continuity: continuityKey(definition),
     timeZone: definition.timeZone ?? "",
-    definitionRevision: definitionRevision ?? 0,
+    definitionRevision: definitionRevision ?? null,
     policiesMax: POLICIES_MAX,
   };
   const sentAtMs = context.attempts.clock();
@@ -63,7 +65,8 @@ export async function putPolicy(
   if (reply.kind === "too_many") return reply;
   const policy = toStoredPolicy(name, reply);
   cachePolicy(context, policy, sentAtMs);
-  return { kind: reply.kind, policy };
+  const { kind, replacements } = reply;
+  return { kind, policy, ...(replacements > 0 && { replacements }) };
 }
 
 /** Deletes a policy, if it exists. Other isolates may keep using it for up to `POLICY_TTL_MS`. One round trip. */
@@ -143,17 +146,28 @@ async function readStoredPolicies(
   const rows = await attemptRead(context.attempts, (timeoutMs) =>
     context.store.run("readPolicies", { name: nameFilter }, timeoutMs),
   );
-  return await decodedRead(async () => rows.map((row) => toStoredPolicy(row.name, row)));
+  return await decodedRead(async () =>
+    rows.map((row) => withDeclared(toStoredPolicy(row.name, row), row)),
+  );
 }
 
 function toStoredPolicy(name: string, row: PolicyRow): StoredPolicy {
   const { definitionRevision } = row;
-  const policy = {
+  return {
     ...parsePolicy(name, row.text),
     ...(definitionRevision > 0 && { definitionRevision }),
   };
-  if (!row.declared) return policy;
-  const { limit, windowMs, burst, onError } = parsePolicy(name, `1 ${row.declared}`);
+}
+
+/** Older versions recorded only the revision of a declaration that no operator had changed. */
+function withDeclared(
+  policy: StoredPolicy,
+  { declared, definitionRevision }: PolicyRow,
+): StoredPolicy {
+  if (!declared && definitionRevision === 0) return policy;
+  const { limit, windowMs, burst, onError } = declared
+    ? parsePolicy(policy.name, `1 ${declared}`)
+    : policy;
   return { ...policy, declared: { limit, windowMs, burst, onError } };
 }
 

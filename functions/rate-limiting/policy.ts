@@ -125,15 +125,13 @@ export function costMax({ burst }: Pick<PolicyDefinition, "burst">): number {
 
 /**
  * Encodes the settings of a stored policy that must not change. With another algorithm or window, every key would start
- * a new count next to its old one. A token bucket retains its tokens, which could exceed a smaller burst.
+ * a new count next to its old one.
  */
 export function continuityKey(definition: PolicyDefinition): string {
-  const { algorithm, windowMs, burst, timeZone } = definition;
+  const { algorithm, windowMs, timeZone } = definition;
   if (algorithm === "gcra") return algorithm;
   if (algorithm === "quota") return `${algorithm}/${windowMs}/${timeZone}`;
-  return algorithm === "token-bucket"
-    ? `${algorithm}/${windowMs}/${burst}`
-    : `${algorithm}/${windowMs}`;
+  return `${algorithm}/${windowMs}`;
 }
 
 const FORMAT_VERSION = "1";

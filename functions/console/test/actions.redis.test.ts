@@ -262,6 +262,8 @@ describe("a command in the console", { tags: "browser" }, () => {
       const page = await show("rate-limiting/data/bucket");
       await command(page, "Change the limit", { "Requests per key": "9" });
       await page.getByRole("definition").getByText("9 in 1 hour").waitFor();
+      const check = { path: { policy: "bucket" }, body: { key: "ann", cost: 9 } };
+      await unwrap(client().request(`POST ${POLICY}/check`, check));
       await put("bucket", 4);
       await command(page, "Delete bucket");
       await dismissErrorDialog(page, `${CONFLICT} this policy`);
@@ -269,11 +271,11 @@ describe("a command in the console", { tags: "browser" }, () => {
     });
 
     it("changes a limit that the code defines, and says how long that lasts", async () => {
-      await put("defined", 2, { revision: 3 });
+      await put("defined", 2, { declared: "true" });
       await put("defined", 5);
       const page = await show("rate-limiting/data/defined");
       await press(page, "Change the limit");
-      await page.getByText("until your code defines the policy with a higher revision").waitFor();
+      await page.getByText("until the definition in your code changes").waitFor();
       await page.getByLabel("Requests per key").fill("9");
       await page.keyboard.press("Enter");
       await notice(page, "The limit of defined is 9 now.");

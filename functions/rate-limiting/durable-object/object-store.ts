@@ -141,9 +141,9 @@ export function objectStore(deps: ObjectStoreDeps, space: LimitSpace): LimitStor
     run: (step, call, timeout) =>
       multiObjectSteps[step]?.(call, timeout) ?? runStep(step, call, timeout),
     expecting,
-    async definitionRevision(name, timeout) {
+    async declaration(name, timeout) {
       const [row] = await runStep("readPolicies", { name }, timeout);
-      return row?.definitionRevision ?? 0;
+      return row ?? { definitionRevision: 0 };
     },
   };
   return store;

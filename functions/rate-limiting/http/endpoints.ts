@@ -58,7 +58,8 @@ const CHECK_PROBLEMS = {
 export const PUT_POLICY = {
   operation: "rate-limiting.put-policy",
   isMain: true,
-  summary: "Create or change a policy. Existing usage is preserved",
+  summary:
+    "Create or change a policy. Usage is preserved, unless a token bucket gets another burst",
   scope: "write",
   mutates: true,
   params: PolicyParams,
@@ -68,12 +69,12 @@ export const PUT_POLICY = {
   replies: {
     200: {
       description:
-        "The policy was updated, was unchanged, or has a higher `definitionRevision`. Other isolates follow within 5 s; until then, the larger burst and the faster rate are the bound. The algorithm, a quota's period and time zone, the window of any algorithm but `gcra`, and the burst of a `token-bucket` cannot change (409 `policy_differs`)",
+        "The policy was updated, was unchanged, or has a higher `definitionRevision`. Other isolates follow within 5 s; until then, the larger burst and the faster rate are the bound. The algorithm, a quota's period and time zone, and the window of any algorithm but `gcra` cannot change (409 `policy_differs`)",
       schema: PolicyReply,
     },
     201: { description: "The policy is created", schema: PolicyReply },
   },
-  problems: { 409: ["policy_differs", "same_revision", "too_many_policies"], ...STORE_PROBLEMS },
+  problems: { 409: ["policy_differs", "too_many_policies"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
 export const GET_POLICY = {

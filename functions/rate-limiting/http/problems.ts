@@ -1,8 +1,7 @@
-import { SAME_REVISION, sameRevision } from "../../http/definition-revision.ts";
-import { defineProblems, type ProblemDetails } from "../../http/problems/problem.ts";
+import { defineProblems } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
-import { POLICIES_MAX, type StoredPolicy } from "../policies.ts";
-import { hasBurst, type Policy, type PolicyDefinition, periodOf } from "../policy.ts";
+import { POLICIES_MAX } from "../policies.ts";
+import { type Policy, periodOf } from "../policy.ts";
 import { RATE_LIMITED } from "./middleware-response.ts";
 
 /** Responds with a problem specific to the limiter. */
@@ -24,7 +23,6 @@ export const reject = defineProblems({
     detail:
       "A policy with this name exists, and the fields listed in errors cannot be changed without losing its counts. Use another name, or delete the policy first.",
   },
-  same_revision: SAME_REVISION,
   // @error too_many_policies: The tenant has reached its limit of stored policies. Delete one first.
   too_many_policies: {
     status: 409,
@@ -60,28 +58,14 @@ export const reject = defineProblems({
   rate_limited: RATE_LIMITED,
 });
 
-/** Builds the details of a `same_revision` problem, which list the changeable fields that differ. */
-export function sameRevisionDetails(
-  policy: StoredPolicy,
-  requested: PolicyDefinition,
-): ProblemDetails {
-  const errors = (["limit", "windowMs", "burst", "onError"] as const)
-    .filter((field) => field !== "burst" || hasBurst(policy.algorithm))
-    .filter((field) => policy[field] !== requested[field])
-    .map((field) => ({ at: `body.${field}`, message: `is ${policy[field]} in the policy` }));
-  return sameRevision(`policy "${policy.name}"`, policy, errors);
-}
-
 /** Lists the fields that cannot be changed, with their values in the stored policy. */
 export function fixedFields(policy: Policy): FieldError[] {
-  const { algorithm, windowMs, burst, timeZone } = policy;
+  const { algorithm, windowMs, timeZone } = policy;
   const fixed = [{ at: "body.algorithm", message: `is ${algorithm} in the policy` }];
   if (algorithm === "gcra") return fixed;
   if (algorithm === "quota") {
     fixed.push({ at: "body.period", message: `is ${periodOf(policy)} in the policy` });
     return [...fixed, { at: "body.timeZone", message: `is ${timeZone} in the policy` }];
   }
-  fixed.push({ at: "body.windowMs", message: `is ${windowMs} in the policy` });
-  if (algorithm !== "token-bucket") return fixed;
-  return [...fixed, { at: "body.burst", message: `is ${burst} in the policy` }];
+  return [...fixed, { at: "body.windowMs", message: `is ${windowMs} in the policy` }];
 }

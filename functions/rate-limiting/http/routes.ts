@@ -6,6 +6,7 @@
 import type * as z from "zod";
 import { abbreviationProblem } from "../../../shared/kernel/time-zone.ts";
 import type { Hold } from "../../../shared/protocols/rate-limiting/store-operations.ts";
+import { declaredRevision } from "../../http/definition-revision.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { invalid } from "../../http/problems/common-problems.ts";
 import { empty, json } from "../../http/reply.ts";
@@ -40,7 +41,7 @@ import {
   SETTLE,
 } from "./endpoints.ts";
 import { limiterPoliciesRoute, limiterRoutes } from "./limiter-routes.ts";
-import { fixedFields, reject, sameRevisionDetails } from "./problems.ts";
+import { fixedFields, reject } from "./problems.ts";
 import { rateLimitHeaders } from "./rate-limit-headers.ts";
 import {
   checkReply,
@@ -64,17 +65,15 @@ export const rateLimitingRoutes = [
     const message = abbreviationProblem(requested.timeZone);
     if (message && (await readPolicy(context, params.policy))?.timeZone !== requested.timeZone)
       return invalid("bad_body", [{ at: "body.timeZone", message }]);
-    const put = await putPolicy(context, params.policy, requested, query.revision);
+    const put = await putPolicy(context, params.policy, requested, declaredRevision(query));
     switch (put.kind) {
       case "created":
         return json(policyReply(put.policy), 201);
       case "changed":
       case "unchanged":
-        return json(policyReply(put.policy), 200);
+        return json({ ...policyReply(put.policy), replacements: put.replacements }, 200);
       case "differs":
         return reject("policy_differs", { errors: fixedFields(put.policy) });
-      case "same_revision":
-        return reject(put.kind, sameRevisionDetails(put.policy, requested));
       case "too_many":
         return reject("too_many_policies");
     }

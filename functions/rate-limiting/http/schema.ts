@@ -1,7 +1,7 @@
 import * as z from "zod";
 import type { ScanPosition } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { isScanCursor } from "../../../shared/redis/scan.ts";
-import { DefinitionRevision } from "../../http/definition-revision.ts";
+import { DefinitionRevision, Replacements } from "../../http/definition-revision.ts";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { EXAMPLE, Name, NextNames, pageCursor, TimeZone } from "../../http/request/names.ts";
 import { CHECK_TIMEOUT_MS_MAX, CHECKS_MAX } from "../check.ts";
@@ -135,12 +135,13 @@ export const PolicyReply = z.strictObject({
   ...calendar,
   revision: z.int().min(1).meta({ description: "Increases with each change of the policy" }),
   definitionRevision: DefinitionRevision,
+  replacements: Replacements,
   declared: z
     .strictObject({ limit: z.int(), windowMs: WindowMs, burst: Burst, onError: OnError })
     .optional()
     .meta({
       description:
-        "From a GET: the settings that came with `definitionRevision`, if a PUT without `?revision` has changed them since. Sending them again with that revision changes nothing",
+        "From a GET: the settings that code declared last, if it ever has. They differ from those in force after an operator's change",
     }),
 });
 

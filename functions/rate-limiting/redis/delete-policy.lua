@@ -41,5 +41,5 @@ end
 -- Written after `former`: if Redis runs out of memory there, the call must not be recorded as done.
 redis.call('SET', operation_key, '1', 'PXAT', result_until_ms)
 redis.call('HDEL', policies_key, name)
-redis.call('HDEL', defined_key, name, name .. ' declared')
+redis.call('HDEL', defined_key, name, name .. ' declared', name .. ' history')
 return { 'deleted', 0 }

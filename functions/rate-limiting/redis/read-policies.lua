@@ -5,8 +5,7 @@
 -- KEYS[2]  defined (hash): the revision of each policy's definition, see put-policy.lua
 -- ARGV[1]  name, or '' for all
 --
--- Returns { name, policy, revision of its definition or 0, the definition that was declared with that revision if
---   it has been changed since or '', ... }.
+-- Returns { name, policy, revision of its definition or 0, the definition that was declared last or '', ... }.
 -- Retry: safe, read-only.
 
 local policies_key = KEYS[1]
@@ -15,8 +14,9 @@ local name = ARGV[1]
 
 local reply = {}
 local function add(policy_name, policy, revision, declared)
-  local definition = revision and string.match(declared or '', '^' .. revision .. ' (.*)$')
-  for _, value in ipairs({ policy_name, policy, revision or '0', definition or '' }) do
+  revision = revision or '0'
+  local definition = string.match(declared or '', '^' .. revision .. ' (.*)$')
+  for _, value in ipairs({ policy_name, policy, revision, definition or '' }) do
     reply[#reply + 1] = value
   end
 end

@@ -27,6 +27,7 @@ import type {
   RedisPort,
   RedisReply,
 } from "../../../shared/redis/port.ts";
+import replacementsSource from "../../../shared/redis/replacements.lua";
 import {
   expired,
   integer,
@@ -74,9 +75,15 @@ export function redisStore(redis: RedisPort, space: LimitSpace): LimitStore {
       return STEPS[step](call, { redis: port, space, guess, options: timeoutOptions(timeout) });
     },
     expecting: (expected, onStored) => storeWith({ expected, onStored }),
-    async definitionRevision(name, timeout) {
+    async declaration(name, timeout) {
       const options = { ...timeoutOptions(timeout), mayBeBehind: true } as const;
-      return integer((await redis.command(["HGET", limitKeys(space).defined, name], options)) ?? 0);
+      const command = ["HMGET", limitKeys(space).defined, name, `${name} declared`] as const;
+      const [revision, declared] = list(await redis.command(command, options));
+      const definitionRevision = integer(revision ?? 0);
+      // An older version may have raised the revision without replacing the declaration.
+      const [, ofRevision, definition] = /^(\d+) (.*)$/.exec(text(declared ?? "")) ?? [];
+      const isCurrent = Number(ofRevision) === definitionRevision;
+      return { definitionRevision, declared: isCurrent ? definition : undefined };
     },
   });
   return storeWith(null);
@@ -279,11 +286,11 @@ const STEPS: { readonly [Name in StepName]: StepRunner<Name> } = {
     ],
   ),
   putPolicy: script<"putPolicy">(
-    defineScript(withClock(putPolicySource), fromList(decodePutPolicy)),
+    defineScript(withClock(replacementsSource, putPolicySource), fromList(decodePutPolicy)),
     (call, space) => {
       const { operation, name, definition, continuity, policiesMax, expiresAtMs } = call;
       const { policies, revision, former, defined } = limitKeys(space);
-      const rest = [call.answerUntilMs, call.timeZone, call.definitionRevision];
+      const rest = [call.answerUntilMs, call.timeZone, call.definitionRevision ?? ""];
       return [
         [operation, policies, revision, former(name), defined],
         [name, definition, continuity, policiesMax, expiresAtMs, ...rest],
@@ -392,14 +399,18 @@ function decodeSettlement<State>(
 }
 
 function decodePutPolicy(reply: readonly RedisReply[]): ReplyOf<"putPolicy"> {
-  const [kind, defined, policy] = reply;
+  const [kind, defined, replacements, policy] = reply;
   switch (kind) {
     case "created":
     case "changed":
     case "unchanged":
     case "differs":
-    case "same_revision":
-      return { kind, text: text(policy), definitionRevision: integer(defined) };
+      return {
+        kind,
+        text: text(policy),
+        definitionRevision: integer(defined),
+        replacements: integer(replacements),
+      };
     case "too_many":
       return { kind };
     default:

@@ -50,18 +50,49 @@ describe("definitions of a policy with revisions", () => {
   itOnBothStores("keep the highest revision when they arrive concurrently", async ({ expect }) => {
     const puts = await Promise.all(ORDERS.flat().map((n) => put({ limit: n }, n)));
     expect(puts.filter(({ kind }) => kind === "created")).toHaveLength(1);
-    expect(puts.filter(({ kind }) => kind === "same_revision")).toEqual([]);
     expect(await listPolicies(fixture.request())).toMatchObject([
       { limit: 10, definitionRevision: 10 },
     ]);
   });
 
-  itOnBothStores("change nothing with the stored revision", async ({ expect }) => {
-    await put({ limit: 5 }, 2);
-    const policy = await read();
-    expect(await put({ limit: 5 }, 2)).toEqual({ kind: "unchanged", policy });
-    expect(await put({ limit: 6 }, 2)).toEqual({ kind: "same_revision", policy });
-    expect(await read()).toEqual(policy);
+  itOnBothStores(
+    "apply when they change, unless both name a revision and theirs is lower",
+    async ({ expect }) => {
+      const steps = [
+        // The limit and revision that are declared, then those in force.
+        [5, 0, 5, undefined],
+        [6, 0, 6, undefined],
+        [7, 3, 7, 3],
+        [8, 3, 8, 3],
+        [9, 2, 8, 3],
+        [8, 0, 8, 3],
+        [4, 0, 4, undefined],
+        [9, 2, 9, 2],
+      ] as const;
+      for (const [limit, revision, ...inForce] of steps) {
+        await put({ limit }, revision);
+        const policy = await read();
+        expect([policy?.limit, policy?.definitionRevision]).toEqual(inForce);
+      }
+    },
+  );
+
+  itOnBothStores("count how often two of them replace each other in a row", async ({ expect }) => {
+    const counts = [];
+    for (const limit of [1, 2, 1, 1, 2, 1, 3]) {
+      const result = await put({ limit }, 0);
+      counts.push("replacements" in result ? result.replacements : 0);
+    }
+    expect(counts).toEqual([0, 1, 2, 0, 3, 4, 1]);
+  });
+
+  itOnBothStores("change what a token bucket allows", async ({ expect }) => {
+    const { check } = createCalls(fixture);
+    for (const limit of [3, 30, 2]) {
+      await put({ algorithm: "token-bucket", limit, windowMs: MONTH_MS }, 0);
+      expect(await check("api", "ann", limit)).toMatchObject({ allowed: true, remaining: 0 });
+      expect(await check("api", "ann")).toMatchObject({ allowed: false });
+    }
   });
 
   itOnBothStores(
@@ -69,26 +100,44 @@ describe("definitions of a policy with revisions", () => {
     async ({ expect }) => {
       await put({}, 2);
       const [policy, other] = [await read(), { algorithm: "fixed-window" } as const];
-      expect(await put(other, 1)).toEqual({ kind: "unchanged", policy });
-      expect(await put(other, 2)).toEqual({ kind: "differs", policy });
-      expect(await put(other, 3)).toEqual({ kind: "differs", policy });
+      const stored = { algorithm: "gcra", definitionRevision: 2 };
+      expect(await put(other, 1)).toMatchObject({ kind: "unchanged", policy: stored });
+      expect(await put(other, 2)).toMatchObject({ kind: "differs", policy: stored });
+      expect(await put(other, 3)).toMatchObject({ kind: "differs", policy: stored });
       expect(await read()).toEqual(policy);
     },
   );
 
-  itOnBothStores("do not undo a change that was made without a revision", async ({ expect }) => {
-    await put({ limit: 5 }, 2);
-    const policy = { limit: 1, definitionRevision: 2 };
-    expect(await put({ limit: 1 })).toMatchObject({ kind: "changed", policy });
-    await put({ limit: 3 });
-    await put({ limit: 1 });
-    expect(await put({ limit: 5 }, 2)).toMatchObject({ kind: "unchanged", policy });
-    expect(await put({ limit: 3 }, 2)).toMatchObject({ kind: "same_revision", policy });
-    expect(await read()).toMatchObject({ declared: { limit: 5 } });
-    expect(await listPolicies(fixture.request())).toMatchObject([{ declared: { limit: 5 } }]);
-    expect(await put({ limit: 6 }, 3)).toMatchObject({ kind: "changed" });
-    expect(await put({ limit: 5 }, 3)).toMatchObject({ kind: "same_revision" });
+  itOnBothStores("leave an operator's change until they change", async ({ expect }) => {
+    for (const revision of [0, 2]) {
+      const name = `revision-${revision}`;
+      await put({ limit: 5 }, revision, name);
+      for (const limit of [3, 1]) await put({ limit }, undefined, name);
+      expect(await put({ limit: 5 }, revision, name)).toMatchObject({ kind: "unchanged" });
+      expect(await read(name)).toMatchObject({ limit: 1, declared: { limit: 5 } });
+      await put({ limit: 6 }, revision, name);
+      expect(await read(name)).toMatchObject({ limit: 6, declared: { limit: 6 } });
+    }
+  });
+
+  itOnBothStores(
+    "undo an operator's change with a higher revision, but not with a first one",
+    async ({ expect }) => {
+      await put({ limit: 5 }, 0);
+      await put({ limit: 1 });
+      expect(await put({ limit: 5 }, 1)).toMatchObject({
+        policy: { limit: 1, definitionRevision: 1 },
+      });
+      expect(await put({ limit: 5 }, 2)).toMatchObject({
+        policy: { limit: 5, definitionRevision: 2 },
+      });
+    },
+  );
+
+  itOnBothStores("replace a policy that no code has declared", async ({ expect }) => {
+    for (const limit of [5, 1]) await put({ limit });
     expect(await read()).not.toHaveProperty("declared");
+    expect(await put({ limit: 5 }, 0)).toMatchObject({ kind: "changed" });
   });
 
   itOnBothStores("keep what callers have used", async ({ expect }) => {
@@ -152,6 +201,23 @@ describe("a policy of an earlier version", () => {
       { name: "daily", definitionRevision: 7 },
     ]);
     expect(await direct.hgetall(fixture.keys.policies)).toEqual(texts);
+  });
+
+  it("keeps an operator's change, and applies a changed definition", async ({ expect }) => {
+    const { policies, defined } = fixture.keys;
+    await direct.hset(policies, {
+      api: "2 1 gcra 20 60000 20 closed 1",
+      plain: "3 1 gcra 10 60000 10 closed 3",
+    });
+    await direct.hset(defined, {
+      api: "1",
+      "api declared": "1 1 gcra 10 60000 10 closed",
+      plain: "1",
+    });
+    expect(await put({}, 0)).toMatchObject({ policy: { limit: 20, definitionRevision: 1 } });
+    await put({ limit: 30 }, undefined, "plain");
+    expect(await put({}, 0, "plain")).toMatchObject({ policy: { limit: 30 } });
+    expect(await put({ limit: 11 }, 0)).toMatchObject({ policy: { limit: 11 } });
   });
 
   it("passes no revision on to its successor after that version has deleted it", async ({

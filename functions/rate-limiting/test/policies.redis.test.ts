@@ -83,12 +83,11 @@ describe("a policy", () => {
       const bucket = { algorithm: "token-bucket", limit: 3, windowMs: 1_000, burst: 9 } as const;
       await put("bucket", bucket);
       expect(await put("bucket", { ...bucket, limit: 4 })).toMatchObject({ kind: "changed" });
-      for (const other of [{ burst: 8 }, { burst: 10 }, { windowMs: 2_000 }]) {
-        expect(await put("bucket", { ...bucket, ...other })).toMatchObject({
-          kind: "differs",
-          policy: { limit: 4, burst: 9 },
-        });
-      }
+      expect(await put("bucket", { ...bucket, burst: 8 })).toMatchObject({ kind: "changed" });
+      expect(await put("bucket", { ...bucket, windowMs: 2_000 })).toMatchObject({
+        kind: "differs",
+        policy: { windowMs: 1_000, burst: 8 },
+      });
     },
   );
 

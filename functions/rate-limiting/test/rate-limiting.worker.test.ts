@@ -73,21 +73,16 @@ describe("policies over HTTP", () => {
     });
   });
 
-  it("are replaced only with a higher revision", async ({ expect }) => {
+  it("are not replaced by a lower revision", async ({ expect }) => {
     const policy = newName();
     const put = (revision: number, definition: object = {}) =>
       call("PUT", `/policies/${policy}?revision=${revision}`, { ...HOURLY, ...definition });
     const { status, body } = await put(2);
     expect([status, body.definitionRevision]).toEqual([201, 2]);
     expect(await put(1, { limit: 9 })).toMatchObject({ status: 200, body });
-    expect(await put(2, { limit: 9, burst: 2, onError: "open" })).toMatchObject({
-      status: 409,
-      body: {
-        code: "same_revision",
-        retryable: false,
-        outcome: "not_applied",
-        detail: `The policy "${policy}" is stored with revision 2, but differs in limit, onError. Nothing was changed. To replace the stored settings, set \`revision: 3\`. To keep them, as after an operator's change, copy them from \`errors\` into your code.`,
-      },
+    expect(await put(2, { limit: 8 })).toMatchObject({
+      status: 200,
+      body: { limit: 8, replacements: 1 },
     });
     expect(await put(0)).toMatchObject({ status: 400, body: { code: "bad_query" } });
     await put(Number.MAX_SAFE_INTEGER, { limit: 9 });

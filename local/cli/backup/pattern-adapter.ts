@@ -4,6 +4,7 @@
  * `patterns/` has one adapter per pattern.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import type { Problem } from "../../../shared/client/index.ts";
 import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import type { InSlot } from "./concurrently.ts";
@@ -224,22 +225,50 @@ interface HasRevision {
 export const hasNewerRevision = (stored: HasRevision | null, line: HasRevision): boolean =>
   (stored?.definitionRevision ?? 0) > (line.definitionRevision ?? 1);
 
+interface Declared extends HasRevision {
+  /** The settings that code declared last. */
+  readonly declared?: object | undefined;
+}
+
 /**
- * Writes a policy, topic or group, and returns the last response. A call without the revision always replaces the stored
- * definition, and the next one increases the stored revision. An operator's change is repeated as one, so that the app's
- * own definition neither conflicts with it nor undoes it.
+ * Whether an application has declared another definition of a policy, topic or group than the one in the backup. Restoring
+ * the backup's would then override the running code.
+ *
+ * @param settings the line's settings, which count as declared if it does not say
+ */
+export function isRedeclared(stored: Declared | null, line: Declared, settings: object): boolean {
+  const [live, saved] = [stored?.definitionRevision, line.definitionRevision];
+  if (live !== undefined && saved !== undefined && live !== saved) return live > saved;
+  const declared = new Map(Object.entries(line.declared ?? settings));
+  return Object.entries(stored?.declared ?? {}).some(
+    ([field, value]) => !isDeepStrictEqual(value, declared.get(field)),
+  );
+}
+
+/**
+ * Writes a policy, topic or group, and returns the last response. The app's declaration is repeated as one, and an
+ * operator's change as one, so that the app's own definition does not undo it.
  */
 export async function putDefinition<Result extends ServiceResult>(
-  { definitionRevision: revision = 0, declared }: HasRevision & { declared?: object | undefined },
-  stored: HasRevision | null,
+  { definitionRevision: revision, declared }: Declared,
+  stored: Declared | null,
   settings: object,
-  put: (settings: object, query: { readonly revision?: number }) => Promise<Result>,
+  put: (
+    settings: object,
+    query: { readonly declared?: "true"; readonly revision?: number },
+  ) => Promise<Result>,
 ): Promise<Result> {
-  // The declared limits could delete messages, so they are only stored where the revision is missing.
-  if (revision <= ((declared && stored?.definitionRevision) ?? 0)) return await put(settings, {});
-  let result = await put(declared ?? settings, {});
-  if (!result.error) result = await put(declared ?? settings, { revision });
-  return result.error || !declared ? result : await put(settings, {});
+  // The declared limits could delete messages, so they are only stored where the declaration is missing.
+  const isPresent =
+    declared !== undefined &&
+    isDeepStrictEqual(stored?.declared, declared) &&
+    (stored?.definitionRevision ?? 0) >= (revision ?? 0);
+  if (!isPresent && (declared !== undefined || revision !== undefined)) {
+    const query = revision === undefined ? ({ declared: "true" } as const) : { revision };
+    const result = await put(declared ?? settings, query);
+    if (result.error) return result;
+  }
+  return await put(settings, {});
 }
 
 const WRITE_CONCURRENCY = 16;

@@ -272,8 +272,8 @@ interface PutPolicy extends PolicyName, IdempotentWrite {
   readonly continuity: string;
   /** The time zone of a quota. Empty for other policies. */
   readonly timeZone: string;
-  /** 0 if the caller specified no revision. */
-  readonly definitionRevision: number;
+  /** The revision of a declaration, or 0 if it names none. Null for an operator's change. */
+  readonly definitionRevision: number | null;
   readonly policiesMax: number;
 }
 
@@ -282,13 +282,15 @@ export interface PolicyRow {
   readonly text: string;
   /** 0 if the definition has no revision. */
   readonly definitionRevision: number;
-  /** From `readPolicies`: the definition that came with that revision, if a call without one has changed it since. */
+  /** From `readPolicies`: the definition that was declared last, if the store has recorded it. */
   readonly declared?: string | undefined;
 }
 
 type PolicyPut =
   | (PolicyRow & {
-      readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";
+      readonly kind: "created" | "changed" | "unchanged" | "differs";
+      /** See `shared/redis/replacements.lua`. 0 if the call replaced no declaration. */
+      readonly replacements: number;
     })
   | { readonly kind: "too_many" };
 

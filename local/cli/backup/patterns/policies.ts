@@ -13,7 +13,7 @@ import {
   EntryRejectedError,
   getRejection,
   getStored,
-  hasNewerRevision,
+  isRedeclared,
   type PatternAdapter,
   putDefinition,
   ServiceFailed,
@@ -54,10 +54,9 @@ function findConflict(stored: StoredPolicy, line: Policy): string | null {
   const IMMUTABLE_FIELDS: Readonly<Record<string, readonly string[]>> = {
     gcra: [],
     quota: ["period", "timeZone"],
-    "token-bucket": ["windowMs", "burst"],
   };
   const fields = ["algorithm", ...(IMMUTABLE_FIELDS[stored.algorithm] ?? ["windowMs"])];
-  const wanted = { burst: line["limit"], timeZone: "UTC", ...line };
+  const wanted = { timeZone: "UTC", ...line };
   return describeConflict(`The policy ${line.policy}`, fields, { stored, wanted });
 }
 
@@ -77,10 +76,10 @@ export function createPoliciesAdapter(
     if (stored === null) return false;
     const conflict = findConflict(stored, line);
     if (conflict !== null) log?.(`${conflict} It was left unchanged.`);
-    const isNewer = hasNewerRevision(stored, line);
+    const isNewer = isRedeclared(toDefinition(stored), line, line);
     if (isNewer)
       log?.(
-        `The policy ${line.policy} has a higher revision than in the backup, and keeps its settings.`,
+        `The policy ${line.policy} has been redefined in code since the backup, and keeps its settings.`,
       );
     return conflict !== null || isNewer;
   };

@@ -43,11 +43,11 @@ export interface RateLimitingApi {
   limiter(policy: LimiterPolicy, options?: LimitOptions): Limiter;
   /**
    * Returns the rate limit of a stored policy, which operators can change without a deployment. With a `definition`, the policy
-   * is created on first use, and replaced when `revision` is higher than the stored one. Other settings with the same
-   * revision throw `same_revision`.
+   * is created on first use, and updated whenever the definition changes. An operator's change lasts until then.
+   * Callers keep their usage, except that a `token-bucket` with a new burst starts full.
    *
-   * A stored policy cannot change its algorithm, a quota's period or time zone, the window of any algorithm but `gcra`, or the
-   * burst of a `token-bucket`: that throws `policy_differs`. While the store is unavailable, an isolate uses the policy that it
+   * A stored policy cannot change its algorithm, a quota's period or time zone, or the window of any algorithm but `gcra`:
+   * that throws `policy_differs`. While the store is unavailable, an isolate uses the policy that it
    * last saw for ten minutes, and then throws, unless `definition` has `onError: "open"`.
    */
   rateLimit<Algorithm extends ComputedDefinition["algorithm"]>(
