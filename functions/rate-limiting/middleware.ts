@@ -1,11 +1,12 @@
 import type { Context, Env, MiddlewareHandler } from "hono";
+import { reportMistake } from "../../shared/kernel/report-mistake.ts";
 import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { traced } from "../../shared/kernel/trace-hook.ts";
 import { type AnyEnv, checkCallbacks } from "../http/hono/callbacks.ts";
 import { warnOfFailure } from "../http/log.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
-import { tenantLookup } from "../http/tenant-option.ts";
+import { type TenantLookup, tenantLookup } from "../http/tenant-option.ts";
 import { honoEnv } from "../runtime/assert-env.ts";
 import { CHECK_TIMEOUT_MS_MAX, tenantOf } from "./check.ts";
 import { clientKey, isUserKey, warnIfUnidentified } from "./client-key.ts";
@@ -15,8 +16,8 @@ import {
   type CallerOptions,
   COUNTING_OPTIONS,
   checkCountingOptions,
-  defaultTenant,
   identifyCaller,
+  inheritedTenant,
   parseUnits,
 } from "./http/caller.ts";
 import { logRejection } from "./http/log-only.ts";
@@ -72,10 +73,11 @@ export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
   readonly timeoutMs?: number | undefined;
   /**
    * Returns the tenant in which this request is counted, settled and reset, and whose `kv.limiter` reports its usage.
-   * If the result is missing or is not a valid name, the response is 400 `bad_name`. Default: for a `user` or an `apiKey`,
-   * the tenant of the `session({ tenant })` in front of the limiter. Otherwise `main`, but once any session check in the
-   * Worker names a tenant, a limit by `user` must name or inherit one. A custom `access` has its own
-   * `space`, so it cannot be combined with this option, and inherits no tenant.
+   * It needs the variable `MULTI_TENANT`. If the result is missing or is not a valid name, the response is 400 `bad_name`.
+   *
+   * Default: for a `user` or an `apiKey`, the tenant of the `session({ tenant })` in front of the limiter. Otherwise `main`,
+   * but with the variable, a limit by `user` must name or inherit one. A custom `access` has its own `space`, so it cannot
+   * be combined with this option, and inherits no tenant.
    *
    * Each tenant has a full allowance, so return only tenants that exist, and leave the option off limits by address.
    */
@@ -161,7 +163,7 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
 export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>): RateLimiter<E> {
   const { timeoutMs, logOnly = false } = options;
   if (typeof logOnly !== "boolean")
-    throw new TypeError("rateLimit: `logOnly` must be true or false");
+    throw reportMistake(new TypeError("rateLimit: `logOnly` must be true or false"));
   checkTimeout(timeoutMs);
   const { access, cost = () => 1 } = options;
   checkCountingOptions(options);
@@ -182,10 +184,10 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
   const limiter: MiddlewareHandler<E> = async (c, next) => {
     if (countedRequests.has(c)) return await next();
     countedRequests.add(c);
-    const ownTenant = findTenant && (await findTenant(c));
+    const ownTenant = findTenant && (await findTenant(honoEnv(c), c));
     if (ownTenant === null) return logOnly ? await next() : rejectUnknownTenant(c);
     const caller = await identifyCaller(c, options);
-    const tenant = ownTenant ?? (access ? undefined : defaultTenant(c, caller));
+    const tenant = ownTenant ?? (access ? undefined : inheritedTenant(c, caller));
     if (tenant === null) return logOnly ? await next() : rejectUnknownTenant(c);
     const key = clientKey(caller);
     const given = await getPolicies(c);
@@ -274,12 +276,12 @@ function policySource<E extends Env>({
 
 function tenantSource<E extends Env>(
   options: RateLimitOptions<E>,
-): ((c: Context<E>) => Promise<string | null>) | undefined {
+): TenantLookup<[Context<E>]> | undefined {
   const findTenant = tenantLookup("rateLimit", options);
   if (findTenant === undefined || options.access === undefined) return findTenant;
-  throw new TypeError(
+  throw reportMistake(new TypeError(
     "rateLimit: `tenant` cannot be combined with `access`, which chooses where to count. Include the tenant in `user`, or in the `space` of your limiter.",
-  );
+  ));
 }
 
 const OPTIONS = [

@@ -11,14 +11,15 @@ import {
   type Scope,
 } from "../../../shared/config/scopes-and-tenants.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
-import { assertMainIsDefault } from "../tenant-option.ts";
+import { reportMistake } from "../../../shared/kernel/report-mistake.ts";
+import { assertMainIsDefault, INHERITANCE_RULE } from "../tenant-option.ts";
 import type { Authentication, Principal } from "./auth.ts";
 
 export interface Caller {
   /**
    * For a multi-tenant app: each tenant has its own names and keys, and cannot see another's. 1 to 128 characters of
-   * `A-Z a-z 0-9 . _ ~ : @ -`. Default: the tenant of the `session({ tenant })` in front of the routes, or else `main`.
-   * Once any session check in the Worker names a tenant, a caller must name or inherit one.
+   * `A-Z a-z 0-9 . _ ~ : @ -`. Default: the tenant of the `session({ tenant })` in front of the routes. Otherwise it
+   * is `main`, but with the variable `MULTI_TENANT`, a caller must name or inherit one.
    * `undefined` is rejected, because it means that the tenant is unknown.
    */
   readonly tenant?: string;
@@ -45,17 +46,18 @@ export interface MountOptions {
 export function toAuthentication(
   caller: Caller | null,
   hostTenant: string | null | undefined,
+  env: unknown,
 ): Authentication {
   if (!caller) return { kind: "unauthenticated" };
   if (typeof caller !== "object") {
-    throw new TypeError(`\`caller\` must return { tenant, scopes } or null, not ${caller}`);
+    throw reportMistake(new TypeError(`\`caller\` must return { tenant, scopes } or null, not a ${typeof caller}`));
   }
   // A misspelled `tenant` would open the data of another.
   checkOptions("The result of `caller`", caller, ["tenant", "scopes"]);
   if ("tenant" in caller) return { kind: "known", principal: toPrincipal(caller) };
   if (hostTenant === null) return { kind: "unauthenticated" };
   if (hostTenant === undefined)
-    assertMainIsDefault('Return `tenant` from `caller`: your lookup\'s result, or "main".');
+    assertMainIsDefault(env, `Return \`tenant\` from \`caller\`: your lookup's result, or "main". ${INHERITANCE_RULE}`);
   const tenant = hostTenant ?? MAIN_TENANT;
   return { kind: "known", principal: toPrincipal({ tenant, scopes: caller.scopes }) };
 }
@@ -72,9 +74,9 @@ export function toPrincipal(caller: Caller): Principal {
   }
   const { scopes } = caller;
   if (!Array.isArray(scopes) || !scopes.every((scope) => SCOPES.includes(scope))) {
-    throw new TypeError(
+    throw reportMistake(new TypeError(
       `the scopes must be a list of ${SCOPES.join(", ")}, not ${JSON.stringify(scopes)}. Return what the caller may do, such as { scopes: ["read"] }`,
-    );
+    ));
   }
   return { keyId: tenant, tenant, scopes: expandScopes(scopes) };
 }

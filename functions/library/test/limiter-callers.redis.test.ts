@@ -3,6 +3,7 @@ import { type Context, Hono, type MiddlewareHandler } from "hono";
 import { mount } from "hono/mount";
 import { describe, expect, it } from "vitest";
 import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { leaderboard } from "../../leaderboard/index.ts";
 import { monitoring } from "../../monitoring/index.ts";
@@ -10,6 +11,7 @@ import { CHECK_TIMEOUT_MS_MAX as timeoutMs } from "../../rate-limiting/check.ts"
 import { rateLimit, rateLimiting } from "../../rate-limiting/index.ts";
 import { MONTH_MS } from "../../rate-limiting/test/fixture.ts";
 import { Ratelimit, upstashRateLimit } from "../../rate-limiting/upstash/index.ts";
+import { sdkRedis } from "../../rate-limiting/upstash/sdk.ts";
 import { session } from "../../session-store/index.ts";
 import { patternsOf } from "../patterns-of.ts";
 
@@ -31,14 +33,16 @@ const LIMITERS = {
     }),
 };
 
+const newEnv = () => ({
+  INSTANCE: `test-${crypto.randomUUID()}`,
+  UPSTASH_REDIS_REST_URL: redis.url,
+  UPSTASH_REDIS_REST_TOKEN: redis.token,
+  SESSION_SECRETS: JSON.stringify({ one: "s".repeat(32) }),
+});
+
 /** An app whose tenant is in the header `Tenant`. */
 function appBehindCheck(...middleware: MiddlewareHandler[]) {
-  const env = {
-    INSTANCE: `test-${crypto.randomUUID()}`,
-    UPSTASH_REDIS_REST_URL: redis.url,
-    UPSTASH_REDIS_REST_TOKEN: redis.token,
-    SESSION_SECRETS: JSON.stringify({ one: "s".repeat(32) }),
-  };
+  const env = { ...newEnv(), MULTI_TENANT: "true" };
   const tenant = (c: Context) => c.req.header("Tenant");
   const app = new Hono()
     .use(session({ tenant, optional: true, deadlineMs: 10_000 }), ...middleware)
@@ -67,6 +71,20 @@ describe.for(Object.entries(LIMITERS))("%s", ([, limiter]) => {
     const { statuses } = appBehindCheck(limiter({ [option]: fromHeader }));
     const tenants = ["north", "north", "south", "main", ""];
     expect(await statuses(tenants, { Caller: "1" })).toEqual([200, 429, 200, 200, 400]);
+  });
+
+  it("counts in the tenant that it names", async () => {
+    const tenant = (c: Context) => c.req.header("Tenant")?.slice(0, 1);
+    const { statuses } = appBehindCheck(limiter({ user: fromHeader, tenant }));
+    const tenants = ["north", "next", "south", ""];
+    expect(await statuses(tenants, { Caller: "1" })).toEqual([200, 429, 200, 400]);
+  });
+
+  it("throws for the option tenant without MULTI_TENANT", async () => {
+    spyOnLog("error");
+    const app = new Hono().use(limiter({ tenant: () => "main" }));
+    const response = await app.request(ORIGIN, {}, {});
+    expect(await response.text()).toContain("needs the variable MULTI_TENANT");
   });
 
   it("counts an address once for all tenants", async () => {
@@ -136,15 +154,36 @@ describe("in an inner app, which inherits no tenant", () => {
     expect(await getInner(inner, "/metrics")).toContain("missing_scope");
   });
 
-  it("a limit by user must name one, unlike a limit by address", async () => {
-    const limited = (options: object) =>
-      new Hono().get("/limited", LIMITERS.rateLimit({ user: fromHeader, ...options }), (c) =>
-        c.text("served"),
-      );
-    const user = { Caller: "1" };
-    expect(await getInner(limited({}), "/limited", user)).toContain("Pass `tenant` to a rateLimit");
-    expect(await getInner(limited({ tenant: () => "north" }), "/limited", user)).toBe("served");
-    const address = { "CF-Connecting-IP": "192.0.2.1" };
-    expect(await getInner(limited({}), "/limited", address)).toBe("served");
+  it.for(Object.entries(LIMITERS))(
+    "a limit by user of %s must name one, unlike a limit by address",
+    async ([, limiter]) => {
+      const limited = (options: object) =>
+        new Hono().get("/limited", limiter({ user: fromHeader, ...options }), (c) => c.text("served"));
+      const user = { Caller: "1" };
+      expect(await getInner(limited({}), "/limited", user)).toContain("Pass `tenant` to a limiter");
+      expect(await getInner(limited({ tenant: () => "north" }), "/limited", user)).toBe("served");
+      const address = { "CF-Connecting-IP": "192.0.2.1" };
+      expect(await getInner(limited({}), "/limited", address)).toBe("served");
+    },
+  );
+});
+
+it("keeps the SDK's identifier behind a session() of a Worker without tenants", async () => {
+  const identifiers: string[] = [];
+  const real = new Ratelimit({
+    redis: sdkRedis(redis, 30_000),
+    limiter: Ratelimit.fixedWindow(1, "36500 d"),
+    prefix: crypto.randomUUID(),
+    timeout: 0,
   });
+  const limit = (identifier: string) => {
+    identifiers.push(identifier);
+    return real.limit(identifier);
+  };
+  const app = new Hono().use(
+    session({ optional: true }),
+    upstashRateLimit({ ratelimit: { limit }, user: () => "ann" }),
+  );
+  await app.request(ORIGIN, {}, newEnv());
+  expect(identifiers).toEqual(["ann"]);
 });

@@ -2,11 +2,12 @@
  * @module
  * Determines a request's caller and cost. Shared by all rate-limiting middleware.
  */
+import { reportMistake } from "../../../shared/kernel/report-mistake.ts";
 import type { Context, Env } from "hono";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { describeKind, isKey } from "../../../shared/kernel/key-rule.ts";
 import { checkCallbacks } from "../../http/hono/callbacks.ts";
-import { assertMainIsDefault, checkedTenants } from "../../http/tenant-option.ts";
+import { assertMainIsDefault, checkedTenants, INHERITANCE_RULE, isMultiTenant } from "../../http/tenant-option.ts";
 import type { Client } from "../client-key.ts";
 import { roundUp } from "../round-up.ts";
 
@@ -40,7 +41,7 @@ export function checkCountingOptions(
   checkCallbacks(options, COUNTING_OPTIONS);
   const missing = COUNTING_OPTIONS.find((name) => name in options && options[name] === undefined);
   if (missing !== undefined)
-    throw new TypeError(`\`${missing}\` is undefined. Pass a function, or omit the option.`);
+    throw reportMistake(new TypeError(`\`${missing}\` is undefined. Pass a function, or omit the option.`));
 }
 
 export async function identifyCaller<E extends Env>(
@@ -56,23 +57,18 @@ export async function identifyCaller<E extends Env>(
 }
 
 /**
- * Returns the tenant of the check in front of the limiter (see `checkedTenants`), in which the caller's ID has its meaning.
- * An address has none, or it would get a full allowance from every tenant.
+ * Returns the tenant of a limiter without the option `tenant`: that of the check in front of it (see `checkedTenants`), in
+ * which the caller's ID has its meaning. An address has none, or it would get a full allowance from every tenant.
+ *
+ * @throws TypeError if a user would be counted together with other tenants' users of the same ID
  */
 export function inheritedTenant(c: Context, { apiKey, user }: Client): string | null | undefined {
-  return apiKey === undefined && user === undefined ? undefined : checkedTenants.get(c);
-}
-
-/**
- * Returns the tenant of a `rateLimit` without the option `tenant`.
- *
- * @throws TypeError if a user would be counted in `main`, together with other tenants' users of the same ID
- */
-export function defaultTenant(c: Context, caller: Client): string | null | undefined {
-  const tenant = inheritedTenant(c, caller);
-  if (tenant === undefined && caller.user !== undefined && caller.apiKey === undefined)
+  if (!isMultiTenant(c.env) || (apiKey === undefined && user === undefined)) return undefined;
+  const tenant = checkedTenants.get(c);
+  if (tenant === undefined && apiKey === undefined)
     assertMainIsDefault(
-      'Pass `tenant` to a rateLimit() by `user`: your lookup, or `() => "main"`.',
+      c.env,
+      `Pass \`tenant\` to a limiter that counts by \`user\`: your lookup, or \`() => "main"\`. ${INHERITANCE_RULE}`,
     );
   return tenant;
 }

@@ -46,6 +46,13 @@ export interface MiddlewareOptions<E extends Env> extends CallerOptions<E> {
    * SDK reports only its next refill or window, and not how many units that restores.
    */
   readonly cost?: (c: Context<E>) => number | Promise<number>;
+  /**
+   * Returns the tenant in which this request is counted, as in `rateLimit`. The SDK's identifier is then `TENANT/ID`. It
+   * needs the variable `MULTI_TENANT`, with which a limit by `user` must name a tenant, or inherit that of a `session()`.
+   */
+  readonly tenant?: (
+    c: Context<E>,
+  ) => string | null | undefined | Promise<string | null | undefined>;
   /** A custom response to a request over the limit. The headers are added to it. */
   readonly onLimited?:
     | ((c: Context<E>, retryAfterMs: number) => Response | Promise<Response>)

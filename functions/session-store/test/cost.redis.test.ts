@@ -86,7 +86,7 @@ describe("one round trip is enough for", () => {
 
   it("a read behind a tenant's guard, and none for another tenant's cookie", async ({ expect }) => {
     ignoreStalls({ aheadMs: 30_000 });
-    const { env, signedIn } = ownApp(redis);
+    const { env, signedIn } = ownApp(redis, { MULTI_TENANT: "true" });
     const app = new Hono()
       .use(session({ tenant: () => "south", optional: true }))
       .get("/", session(), (c) => c.text(""));

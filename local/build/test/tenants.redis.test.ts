@@ -59,6 +59,7 @@ beforeAll(async () => {
       name: "doors",
       main: "doors.ts",
       compatibility_date: "2025-11-17",
+      vars: { MULTI_TENANT: "true" },
       exports: Object.fromEntries(
         CLASSES.map((name) => [name, { type: "durable-object", storage: "sqlite" }]),
       ),
@@ -135,7 +136,8 @@ const DOORS: Door[] = [
     ...route(name),
     forStranger: 401,
   })),
-  { ...route("adopt"), forStranger: 401 },
+  // A stranger starts with an empty session.
+  { ...route("adopt"), forStranger: 1 },
   {
     name: "sign-in",
     use: (customer) => route("sign-in").use({ ...customer, user: app.visitor() }),

@@ -62,7 +62,7 @@ describe("a limiter with logOnly", () => {
 
   it.for<[string, Options, object]>([
     ["a limit of 0", { policies: [policy(0, "none")] }, {}],
-    ["an unknown tenant", { tenant: () => undefined }, {}],
+    ["an unknown tenant", { tenant: () => undefined }, { MULTI_TENANT: "true" }],
     ["no store", {}, {}],
     [
       "an outage",

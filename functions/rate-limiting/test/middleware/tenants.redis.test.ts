@@ -25,6 +25,7 @@ const tenant = async (c: Context) => c.req.query("tenant");
 describe.for(["redis", "durable-objects"])("the option tenant, on %s", (store) => {
   const newEnv = () => ({
     INSTANCE: `test-${crypto.randomUUID()}`,
+    MULTI_TENANT: "true",
     ...(store === "redis"
       ? { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token }
       : new TestObjects().bindings()),
@@ -69,7 +70,7 @@ describe.for(["redis", "durable-objects"])("the option tenant, on %s", (store) =
 
   it("continues the counts of main", async () => {
     const env = newEnv();
-    await service(GCRA, {}, env).get("/");
+    await service(GCRA, {}, { ...env, MULTI_TENANT: "false" }).get("/");
     const { get, remaining } = service(GCRA, { tenant: () => "main" }, env);
     await get("/");
     expect(await remaining("main")).toEqual([0]);

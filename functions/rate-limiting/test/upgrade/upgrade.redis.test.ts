@@ -43,7 +43,7 @@ async function upgraded(store: string) {
     store === "redis"
       ? { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token }
       : objects.bindings();
-  const env = { INSTANCE, ...bindings };
+  const env = { INSTANCE, MULTI_TENANT: "true", ...bindings };
   const kv = patternsOf(rateLimiting)(env, { tenant: "test" });
   const open = (door: (typeof DOORS)[number], policy: Policy) => {
     if (door === "kv.limiter")

@@ -3,7 +3,6 @@ import { type Context, Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { mount } from "hono/mount";
 import { describe, inject, it } from "vitest";
-import { tenancy } from "../../../http/tenant-option.ts";
 import { withSession } from "../../index.ts";
 import { type Handler, openShop, optional, route, showError, visit } from "./doors.ts";
 
@@ -16,9 +15,8 @@ const hook = (page: (c: Context) => Promise<Response>) =>
   new Hono().all("*", (c) => withSession(c.req.raw, c.env, () => page(c), NORTH));
 
 /** What the inner check sees for a cookie of north, of south and of main, and the tenant that its sign-in joins. */
-const INHERITS = ["north", "401", "401", "north"];
-const THROWS_BEHIND = ["throws", "401", "401", "throws"];
-const THROWS_IN_FRONT = ["throws", "throws", "throws", "throws"];
+const INHERITS = ["north", "nobody", "nobody", "north"];
+const THROWS = ["throws", "throws", "throws", "throws"];
 
 const ARRANGEMENTS: Record<string, [build: (handler: Handler) => unknown, expected: string[]]> = {
   "route()": [(handler) => behindNorth().route("/", plainApp(handler)), INHERITS],
@@ -29,37 +27,38 @@ const ARRANGEMENTS: Record<string, [build: (handler: Handler) => unknown, expect
         .route("/", plainApp(handler)),
     INHERITS,
   ],
-  "mount()": [(handler) => behindNorth().all("/*", mount(plainApp(handler).fetch)), THROWS_BEHIND],
+  "mount()": [(handler) => behindNorth().all("/*", mount(plainApp(handler).fetch)), THROWS],
   "fetch(c.req.raw)": [
     (handler) => behindNorth().all("*", (c) => plainApp(handler).fetch(c.req.raw, c.env)),
-    THROWS_BEHIND,
+    THROWS,
   ],
   "a page that gets a copy from a withSession hook": [
     (handler) => hook((c) => withSession(new Request(c.req.raw), c.env, handler)),
-    THROWS_BEHIND,
+    THROWS,
   ],
-  "withVisitor with copied headers": [(handler) => hook((c) => visit(c, handler)), THROWS_BEHIND],
+  "withVisitor with copied headers": [(handler) => hook((c) => visit(c, handler)), THROWS],
   "a route that is registered before the tenant's check": [
     (handler) => plainApp(handler).use(optional(NORTH)),
-    THROWS_IN_FRONT,
+    THROWS,
   ],
   "a second-factor check in front of the tenant's route": [
     (handler) => new Hono().use(optional()).all("*", optional(NORTH), route(handler)),
-    THROWS_IN_FRONT,
+    THROWS,
   ],
-  "a second-factor check in front of withSession, in a cold isolate": [
+  "a second-factor check in front of withSession": [
     (handler) =>
       new Hono().use(optional()).all("*", (c) => withSession(c.req.raw, c.env, handler, NORTH)),
-    ["401", "401", "401", "north"],
+    THROWS,
   ],
-  "a second Worker behind a gateway": [
+  "a second Worker without tenants behind a gateway": [
     (handler) =>
-      behindNorth().all("*", (c) => {
-        // The other Worker's isolate has no check that names a tenant.
-        tenancy.isInUse = false;
-        return plainApp(handler).fetch(new Request(c.req.raw), c.env);
-      }),
-    ["401", "401", "401", "main"],
+      behindNorth().all("*", (c) =>
+        new Hono()
+          .use(optional({ deadlineMs: 10_000 }))
+          .all("*", route(handler))
+          .fetch(new Request(c.req.raw), { ...Object(c.env), MULTI_TENANT: undefined }),
+      ),
+    ["nobody", "nobody", "main", "main"],
   ],
 };
 
@@ -71,14 +70,13 @@ const signIn: Handler = async (visitor) => {
 
 describe("one tenant per check", () => {
   it.for(Object.entries(ARRANGEMENTS))("%s", async ([, [build, expected]], { expect }) => {
-    const { signedIn, post, isOpen } = openShop(inject("redis"));
+    const { signedIn, post, isOpen } = openShop(inject("redis"), { MULTI_TENANT: "true" });
     const cookies = await Promise.all(
       ["north", "south", "main"].map((tenant) => signedIn({ userId: "ann", tenant })),
     );
     const outcome = async (handler: Handler, cookie?: string) => {
-      tenancy.isInUse = false;
       const { status, text, cookies: sent } = await post(build(handler) as Hono, cookie);
-      if (status === 401) expect(sent).toEqual(["__Host-sid="]);
+      if (handler === who) expect(sent).toEqual([]);
       if (status === 500 && text.includes("Pass `tenant`")) return sent.length ? text : "throws";
       return status === 200 ? text : String(status);
     };
@@ -89,7 +87,7 @@ describe("one tenant per check", () => {
   });
 
   it("holds for a sign-in behind any other middleware", async ({ expect }) => {
-    const { post } = openShop(inject("redis"));
+    const { post } = openShop(inject("redis"), { MULTI_TENANT: "true" });
     const app = new Hono().use((_, next) => next()).all("*", route(signIn), optional(NORTH));
     expect(await post(app)).toMatchObject({
       status: 500,

@@ -20,6 +20,7 @@ const TENANT = "test";
 function envOf(fixture: Fixture): object {
   const env = inOtherIsolate({
     INSTANCE: fixture.instance,
+    MULTI_TENANT: "true",
     UPSTASH_REDIS_REST_URL: "http://127.0.0.1:1",
     UPSTASH_REDIS_REST_TOKEN: "unused",
     SESSION_SECRETS: JSON.stringify({ [OLD_SECRET.kid]: OLD_SECRET.secret }),

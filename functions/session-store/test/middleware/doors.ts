@@ -42,8 +42,8 @@ export const DOORS: Record<string, (options: object, handler: Handler) => Hono> 
   withVisitor: (options, handler) => new Hono().all("*", (c) => visit(c, handler, options)),
 };
 
-export function openShop(redis: TestAddress) {
-  const own = ownApp(redis);
+export function openShop(redis: TestAddress, variables: object = {}) {
+  const own = ownApp(redis, variables);
   return {
     ...own,
     /** Returns the response, with its cookies as `name=value`. An error that is no response becomes a 500 with its message. */

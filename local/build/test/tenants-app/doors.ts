@@ -167,7 +167,7 @@ app.post(
   upstashRateLimit({
     limiter: Ratelimit.tokenBucket(10, "1 d", 10),
     timeout: 0,
-    user: (c) => `${tenant(c)}/ann`,
+    user: () => "ann",
   }),
   (c) => c.json(null),
 );
