@@ -1,7 +1,7 @@
 import type { Context, Env, MiddlewareHandler } from "hono";
-import { reportMistake } from "../../shared/kernel/report-mistake.ts";
 import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { reportMistake } from "../../shared/kernel/report-mistake.ts";
 import { traced } from "../../shared/kernel/trace-hook.ts";
 import { type AnyEnv, checkCallbacks } from "../http/hono/callbacks.ts";
 import { warnOfFailure } from "../http/log.ts";
@@ -279,9 +279,11 @@ function tenantSource<E extends Env>(
 ): TenantLookup<[Context<E>]> | undefined {
   const findTenant = tenantLookup("rateLimit", options);
   if (findTenant === undefined || options.access === undefined) return findTenant;
-  throw reportMistake(new TypeError(
-    "rateLimit: `tenant` cannot be combined with `access`, which chooses where to count. Include the tenant in `user`, or in the `space` of your limiter.",
-  ));
+  throw reportMistake(
+    new TypeError(
+      "rateLimit: `tenant` cannot be combined with `access`, which chooses where to count. Include the tenant in `user`, or in the `space` of your limiter.",
+    ),
+  );
 }
 
 const OPTIONS = [

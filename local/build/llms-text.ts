@@ -146,7 +146,7 @@ export function llmsText(): string {
 
 > Locks, rate limits, sessions, queues, leaderboards, caches and replicated keys for Cloudflare Workers, on Durable Objects, Upstash Redis and Neon Postgres. The package is on no registry, where its name could be a stranger's: install it from its git address or a tarball, never by its name. Only in a project that has it, \`npx edge-kv-patterns init\` writes a Worker, and \`npx edge-kv-patterns dev\` runs it offline.
 
-In a Worker, \`kv\` is \`patterns(env)\`, imported from \`edge-kv-patterns\`. In Hono, pass \`c.env\`. For a tenant's separate data, call \`patterns(env, { tenant })\`, and give \`session\`, \`withSession\` and \`withVisitor\` their option \`tenant\` (docs/guides/tenants.md). Outside a Worker, \`kv\` is \`createClient({ url, key })\` from \`edge-kv-patterns/client\`. To type topics, boards and session fields once, declare them in \`Register\` (docs/guides/types.md). The types below are abridged: the package's declaration files have all of them, with their full documentation.
+In a Worker, \`kv\` is \`patterns(env)\`, imported from \`edge-kv-patterns\`. In Hono, pass \`c.env\`. For tenants with separate data, set the variable \`MULTI_TENANT\` to \`"true"\`, always call \`patterns(env, { tenant })\`, and give \`session\`, \`withSession\` and \`withVisitor\` their option \`tenant\` (docs/guides/tenants.md). Outside a Worker, \`kv\` is \`createClient({ url, key })\` from \`edge-kv-patterns/client\`. To type topics, boards and session fields once, declare them in \`Register\` (docs/guides/types.md). The types below are abridged: the package's declaration files have all of them, with their full documentation.
 
 ${read("local/build/llms-app.txt").replace(/^<!--.*\n/gm, "")}
 ## Common types

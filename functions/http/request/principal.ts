@@ -50,14 +50,19 @@ export function toAuthentication(
 ): Authentication {
   if (!caller) return { kind: "unauthenticated" };
   if (typeof caller !== "object") {
-    throw reportMistake(new TypeError(`\`caller\` must return { tenant, scopes } or null, not a ${typeof caller}`));
+    throw reportMistake(
+      new TypeError(`\`caller\` must return { tenant, scopes } or null, not a ${typeof caller}`),
+    );
   }
   // A misspelled `tenant` would open the data of another.
   checkOptions("The result of `caller`", caller, ["tenant", "scopes"]);
   if ("tenant" in caller) return { kind: "known", principal: toPrincipal(caller) };
   if (hostTenant === null) return { kind: "unauthenticated" };
   if (hostTenant === undefined)
-    assertMainIsDefault(env, `Return \`tenant\` from \`caller\`: your lookup's result, or "main". ${INHERITANCE_RULE}`);
+    assertMainIsDefault(
+      env,
+      `Return \`tenant\` from \`caller\`: your lookup's result, or "main". ${INHERITANCE_RULE}`,
+    );
   const tenant = hostTenant ?? MAIN_TENANT;
   return { kind: "known", principal: toPrincipal({ tenant, scopes: caller.scopes }) };
 }
@@ -74,9 +79,11 @@ export function toPrincipal(caller: Caller): Principal {
   }
   const { scopes } = caller;
   if (!Array.isArray(scopes) || !scopes.every((scope) => SCOPES.includes(scope))) {
-    throw reportMistake(new TypeError(
-      `the scopes must be a list of ${SCOPES.join(", ")}, not ${JSON.stringify(scopes)}. Return what the caller may do, such as { scopes: ["read"] }`,
-    ));
+    throw reportMistake(
+      new TypeError(
+        `the scopes must be a list of ${SCOPES.join(", ")}, not ${JSON.stringify(scopes)}. Return what the caller may do, such as { scopes: ["read"] }`,
+      ),
+    );
   }
   return { keyId: tenant, tenant, scopes: expandScopes(scopes) };
 }

@@ -2,8 +2,8 @@
 import { type Context, Hono, type MiddlewareHandler } from "hono";
 import { mount } from "hono/mount";
 import { describe, expect, it } from "vitest";
-import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
+import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { leaderboard } from "../../leaderboard/index.ts";
 import { monitoring } from "../../monitoring/index.ts";
@@ -158,7 +158,9 @@ describe("in an inner app, which inherits no tenant", () => {
     "a limit by user of %s must name one, unlike a limit by address",
     async ([, limiter]) => {
       const limited = (options: object) =>
-        new Hono().get("/limited", limiter({ user: fromHeader, ...options }), (c) => c.text("served"));
+        new Hono().get("/limited", limiter({ user: fromHeader, ...options }), (c) =>
+          c.text("served"),
+        );
       const user = { Caller: "1" };
       expect(await getInner(limited({}), "/limited", user)).toContain("Pass `tenant` to a limiter");
       expect(await getInner(limited({ tenant: () => "north" }), "/limited", user)).toBe("served");

@@ -26,11 +26,17 @@ it.for([
   ["with", withTenants],
 ] as const)("makes only main an operator, %s the variable", async ([, own]) => {
   const listShards = async (tenant: string) =>
-    (await patterns(own, { tenant, deadlineMs }).request("GET /sharding-replica/shards")).error?.code;
-  expect([await listShards("main"), await listShards("north")]).toEqual([undefined, "missing_scope"]);
+    (await patterns(own, { tenant, deadlineMs }).request("GET /sharding-replica/shards")).error
+      ?.code;
+  expect([await listShards("main"), await listShards("north")]).toEqual([
+    undefined,
+    "missing_scope",
+  ]);
 });
 
 it.for([undefined, { tenant: "north" }])("throws for an unknown value (%j)", (options) => {
   spyOnLog("error");
-  expect(() => patterns({ ...env, MULTI_TENANT: "1" }, options)).toThrow("MULTI_TENANT is malformed");
+  expect(() => patterns({ ...env, MULTI_TENANT: "1" }, options)).toThrow(
+    "MULTI_TENANT is malformed",
+  );
 });

@@ -2,12 +2,18 @@
  * @module
  * Determines a request's caller and cost. Shared by all rate-limiting middleware.
  */
-import { reportMistake } from "../../../shared/kernel/report-mistake.ts";
+
 import type { Context, Env } from "hono";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { describeKind, isKey } from "../../../shared/kernel/key-rule.ts";
+import { reportMistake } from "../../../shared/kernel/report-mistake.ts";
 import { checkCallbacks } from "../../http/hono/callbacks.ts";
-import { assertMainIsDefault, checkedTenants, INHERITANCE_RULE, isMultiTenant } from "../../http/tenant-option.ts";
+import {
+  assertMainIsDefault,
+  checkedTenants,
+  INHERITANCE_RULE,
+  isMultiTenant,
+} from "../../http/tenant-option.ts";
 import type { Client } from "../client-key.ts";
 import { roundUp } from "../round-up.ts";
 
@@ -41,7 +47,9 @@ export function checkCountingOptions(
   checkCallbacks(options, COUNTING_OPTIONS);
   const missing = COUNTING_OPTIONS.find((name) => name in options && options[name] === undefined);
   if (missing !== undefined)
-    throw reportMistake(new TypeError(`\`${missing}\` is undefined. Pass a function, or omit the option.`));
+    throw reportMistake(
+      new TypeError(`\`${missing}\` is undefined. Pass a function, or omit the option.`),
+    );
 }
 
 export async function identifyCaller<E extends Env>(

@@ -10,6 +10,7 @@
  * |---|---|
  * | `given: CODE` | code that the example takes for granted, such as a function of the reader's app |
  * | `expect: [3x] POST /path [Name:value] [BODY] => 200 [TEXT]` | a request to `app` or the default export, and the status and part of the body that it gets. Cookies are kept. `CRON` instead of a request runs `scheduled` |
+ * | `variable: NAME=VALUE` | a variable that `env` has in those requests |
  * | `not run: REASON` | it is only compiled |
  * | `from: PATH` | it is an excerpt of this file, which is compiled and run elsewhere |
  * | `app: NAME` | it belongs to this app of a test in `local/build/test/`, in the file that the sentence above it ends with |
@@ -31,13 +32,14 @@ export interface Visit {
   readonly path: string;
   readonly headers: readonly (readonly [name: string, value: string])[];
   readonly body: string | null;
+  readonly variables: Readonly<Record<string, string>>;
   readonly status: number;
   readonly text: string;
 }
 
 const EXAMPLE = /^```(?:ts|typescript)\n(.*?)^```$((?:\n+<!-- [\w ]+: [^\n]* -->$)*)/gms;
 const APP_FILE = /`([^`\n]+)`:\n\n```\w+\n((?:(?!```).)*)```\n<!-- app: (\S+) -->/gs;
-const DIRECTIVES = ["given", "expect", "not run", "from", "app"];
+const DIRECTIVES = ["given", "expect", "variable", "not run", "from", "app"];
 const VISIT =
   /^(?:(\d+)x )?([A-Z]+)(?: (\/\S*))?((?: [A-Z][\w-]*:\S+)*)(?: (.+?))? => (\d{3})(?: (.+))?$/;
 const IMPORT = /^import .*?;\n/gms;
@@ -50,10 +52,11 @@ export function parseExamples(page: string): Example[] {
     const all = (directive: string) =>
       comments.flatMap(([, name, value = ""]) => (name === directive ? [value] : []));
     if (all("app").length > 0) return [];
+    const variables = Object.fromEntries(all("variable").map((text) => text.split("=")));
     return {
       code,
       given: all("given"),
-      visits: all("expect").flatMap(parseVisits),
+      visits: all("expect").flatMap((label) => parseVisits(label, variables)),
       isRun: all("not run").length === 0,
       source: all("from")[0] ?? null,
     };
@@ -66,7 +69,7 @@ export function parseAppFiles(page: string, app: string): Record<string, string>
   return Object.fromEntries(files.map(([, path = "", code = ""]) => [path, code]));
 }
 
-function parseVisits(label: string): Visit[] {
+function parseVisits(label: string, variables: Visit["variables"]): Visit[] {
   const match = VISIT.exec(label);
   if (match === null) throw new Error(`"${label}" is not of the form GET /path => 200`);
   const [, times = "1", method = "", path = "/", fields = "", body = null, status, text = ""] =
@@ -74,7 +77,7 @@ function parseVisits(label: string): Visit[] {
   const headers = [...fields.matchAll(/ ([\w-]+):(\S+)/g)].map(
     ([, name = "", value = ""]) => [name, value] as const,
   );
-  const visit = { label, method, path, headers, body, status: Number(status), text };
+  const visit = { label, method, path, headers, body, variables, status: Number(status), text };
   return Array.from({ length: Number(times) }, () => visit);
 }
 

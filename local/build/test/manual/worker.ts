@@ -8,6 +8,7 @@ interface Visit {
   readonly path: string;
   readonly headers: readonly (readonly [string, string])[];
   readonly body: string | null;
+  readonly variables: Readonly<Record<string, string>>;
   readonly status: number;
   readonly text: string;
 }
@@ -42,7 +43,6 @@ export function runner(pages: Record<string, (scope: PageScope) => Promise<void>
       const run = pages[name];
       if (run === undefined) return new Response(JSON.stringify(logged, withUndefined));
       logged = [];
-      forgetTenants();
       const wrong: string[] = [];
       await run({
         kv: patterns(env, { tenant: name }),
@@ -58,7 +58,6 @@ export function runner(pages: Record<string, (scope: PageScope) => Promise<void>
               wrong.push(`${visit.label}, but got ${response.status} ${text}`);
             }
           }
-          forgetTenants();
         },
       }).catch((error) => wrong.push(String(error?.stack ?? error)));
       return Response.json(wrong);
@@ -66,19 +65,14 @@ export function runner(pages: Record<string, (scope: PageScope) => Promise<void>
   };
 }
 
-/** Each example stands for a Worker of its own, so one that has tenants must not make the next one's `session()` throw. */
-function forgetTenants(): void {
-  const shared: Map<string, object> = Reflect.get(globalThis, Symbol.for("edge-kv-patterns"));
-  Object.assign(shared.get("tenancy@1") ?? {}, { isInUse: false });
-}
-
 const withUndefined = (_: string, value: unknown) => (value === undefined ? "undefined" : value);
 
 /** A browser with its own IP address and cookies. */
-function visitor(target: Visited, env: Env, ctx: ExecutionContext) {
+function visitor(target: Visited, ownEnv: Env, ctx: ExecutionContext) {
   const address = `10.0.${++visitors >> 8}.${visitors & 255}`;
   const cookies = new Map<string, string>();
-  return async ({ method, path, headers: given, body }: Visit): Promise<Response> => {
+  return async ({ method, path, headers: given, body, variables }: Visit): Promise<Response> => {
+    const env = Object.keys(variables).length === 0 ? ownEnv : { ...ownEnv, ...variables };
     if (method === "CRON") {
       await target.scheduled?.(TICK as never, env as never, ctx as never);
       return new Response(null, { status: target.scheduled ? 200 : 404 });

@@ -5,18 +5,11 @@ const LOCAL_HOSTNAME = /^(?:(?:.+\.)?localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1\])$
 // Keeps an example route out of deployments. `edge-kv-patterns dev` and createTestApp set KV_EXAMPLES for you.
 // To make a route your own, add your access checks and remove this middleware from it.
 export const exampleOnly: MiddlewareHandler = async (c, next) => {
-  const { env } = c;
-  const mode = String(env?.KV_EXAMPLES);
+  const mode = String(c.env?.KV_EXAMPLES);
   const isLocal = LOCAL_HOSTNAME.test(new URL(c.req.url).hostname);
-  if (mode !== "true" && !(mode === "local" && isLocal)) {
-    return c.text(
-      'Not found. Examples are served on localhost under dev, or if KV_EXAMPLES is "true".',
-      404,
-    );
-  }
-  // The examples name no tenant. In a Worker that has tenants, your own routes must.
-  if (env.MULTI_TENANT) c.env = { ...env, MULTI_TENANT: "false" };
-  await next().finally(() => {
-    c.env = env;
-  });
+  if (mode === "true" || (mode === "local" && isLocal)) return await next();
+  return c.text(
+    'Not found. Examples are served on localhost under dev, or if KV_EXAMPLES is "true".',
+    404,
+  );
 };
