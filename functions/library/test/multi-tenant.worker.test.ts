@@ -25,13 +25,13 @@ it.for([
   ["without", env],
   ["with", withTenants],
 ] as const)("makes only main an operator, %s the variable", async ([, own]) => {
-  const listShards = async (tenant: string) =>
-    (await patterns(own, { tenant, deadlineMs }).request("GET /sharding-replica/shards")).error
-      ?.code;
-  expect([await listShards("main"), await listShards("north")]).toEqual([
-    undefined,
-    "missing_scope",
-  ]);
+  const rejection = async (tenant: string) => {
+    const kv = patterns(own, { tenant, deadlineMs });
+    const path = { migration: "none" };
+    return (await kv.request("GET /sharding-replica/migrations/{migration}", { path })).error?.code;
+  };
+  expect(await rejection("main")).toBe("no_such_migration");
+  expect(await rejection("north")).toBe("missing_scope");
 });
 
 it.for([undefined, { tenant: "north" }])("throws for an unknown value (%j)", (options) => {
