@@ -131,7 +131,11 @@ it.for(Object.entries(APPS))("%s", async ([name, { code, objects = [], visits }]
     additionalUnboundDurableObjects: objects.map((className) => ({ className, useSQLite: true })),
   }));
   const signIn = await bundled("sign-in", SIGN_IN);
-  const doors = isolates.map(({ name, bindings }) => ({ ...signIn, name: `${name}-door`, bindings }));
+  const doors = isolates.map(({ name, bindings }) => ({
+    ...signIn,
+    name: `${name}-door`,
+    bindings,
+  }));
   const workers = startMiniflare([...isolates, ...doors], QUIET);
   onTestFinished(() => workers.dispose());
 
