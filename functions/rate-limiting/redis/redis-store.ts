@@ -27,7 +27,7 @@ import type {
   RedisPort,
   RedisReply,
 } from "../../../shared/redis/port.ts";
-import replacementsSource from "../../../shared/redis/replacements.lua";
+import { withReplacements } from "../../../shared/redis/replacements.ts";
 import {
   expired,
   integer,
@@ -286,7 +286,7 @@ const STEPS: { readonly [Name in StepName]: StepRunner<Name> } = {
     ],
   ),
   putPolicy: script<"putPolicy">(
-    defineScript(withClock(replacementsSource, putPolicySource), fromList(decodePutPolicy)),
+    defineScript(withClock(withReplacements(putPolicySource)), fromList(decodePutPolicy)),
     (call, space) => {
       const { operation, name, definition, continuity, policiesMax, expiresAtMs } = call;
       const { policies, revision, former, defined } = limitKeys(space);
