@@ -84,7 +84,11 @@ async function clear(
           keys.metadata,
           keys.members,
           keys.sequence,
-          ...everyRankingId(day).flatMap((id) => [keys.ranking(id), keys.scores(id)]),
+          ...everyRankingId(day).flatMap((id) => [
+            keys.ranking(id),
+            keys.scores(id),
+            keys.metadataOf(id),
+          ]),
         ],
         [revision, expiresAtMs, expiresAtMs + RESULT_MARGIN_MS, day],
         { timeoutMs },

@@ -17,7 +17,7 @@ import {
 import { ALL_TIME, boardKeys } from "./redis/keys.ts";
 
 /**
- * Replaces a member's metadata, which all windows share. One round trip.
+ * Replaces a member's metadata in every ranking. One round trip.
  *
  * @param metadata JSON text
  */
@@ -29,12 +29,15 @@ export async function setMetadata(
   const keys = boardKeys(context.space, name);
   const operation = keys.operation(workerOperationId(context.newId()));
   const { reply } = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
-    runSetMetadata(
-      context.redis,
-      [operation, keys.board, keys.metadata, keys.members, keys.ranking(ALL_TIME)],
-      [member, metadata, expiresAtMs, expiresAtMs + RESULT_MARGIN_MS],
-      { timeoutMs },
-    ),
+    withDay(context, (day) => {
+      const windows = everyRankingId(day).slice(1).map(keys.metadataOf);
+      return runSetMetadata(
+        context.redis,
+        [operation, keys.board, keys.metadata, keys.members, keys.ranking(ALL_TIME), ...windows],
+        [member, metadata, expiresAtMs, expiresAtMs + RESULT_MARGIN_MS, day],
+        { timeoutMs },
+      );
+    }),
   );
   return reply;
 }
@@ -64,6 +67,7 @@ export async function removeMember(
           keys.members,
           ...ids.map(keys.ranking),
           ...ids.map(keys.scores),
+          ...ids.map(keys.metadataOf),
         ],
         [member, expiresAtMs, expiresAtMs + RESULT_MARGIN_MS, day, ...ids, definition],
         { timeoutMs },

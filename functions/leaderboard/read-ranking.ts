@@ -98,7 +98,14 @@ export async function readAround(
     send: ({ board, keys, rankingId, day }, timeoutMs) =>
       runAround(
         context.redis,
-        [keys.board, keys.ranking(rankingId), keys.metadata, keys.members, keys.scores(rankingId)],
+        [
+          keys.board,
+          keys.ranking(rankingId),
+          keys.metadata,
+          keys.members,
+          keys.scores(rankingId),
+          keys.metadataOf(rankingId),
+        ],
         [board.text, day, rankingId, member, radius],
         { timeoutMs },
       ),
@@ -197,7 +204,13 @@ function fetchPage(
       : (["", start.storedScore, start.element] as const);
   return runPage(
     context.redis,
-    [keys.board, keys.ranking(rankingId), keys.metadata, keys.scores(rankingId)],
+    [
+      keys.board,
+      keys.ranking(rankingId),
+      keys.metadata,
+      keys.scores(rankingId),
+      keys.metadataOf(rankingId),
+    ],
     [board.text, day, limit, ...startArgs],
     { timeoutMs },
   );
@@ -243,7 +256,13 @@ export async function rankAmong(
     send: ({ board, keys, rankingId, day }, timeoutMs) =>
       runRankAmong(
         context.redis,
-        [keys.board, keys.ranking(rankingId), keys.members, keys.metadata],
+        [
+          keys.board,
+          keys.ranking(rankingId),
+          keys.members,
+          keys.metadata,
+          keys.metadataOf(rankingId),
+        ],
         [board.text, day, rankingId, 0, ...distinctMembers],
         { timeoutMs },
       ),

@@ -131,7 +131,7 @@ const ScoreBody = z.strictObject({
     description: "With mode `increment`: the amount to add to the member's score",
   }),
   metadata: Metadata.meta({
-    description: `Any JSON value of at most ${METADATA_BYTES_MAX} bytes, returned with the member in every window. It replaces the stored one unless \`applied\` is false. If omitted, the stored metadata is kept. To change only the metadata, use \`PATCH\` on the member`,
+    description: `Any JSON value of at most ${METADATA_BYTES_MAX} bytes, returned with this score in each ranking where it counts. With mode \`increment\`, all rankings share it. If omitted, the member's all-time metadata is kept, and returned with this score. To change only the metadata, use \`PATCH\` on the member`,
   }).optional(),
 });
 

@@ -6,6 +6,7 @@
 -- KEYS[3]  metadata (hash): each member's metadata
 -- KEYS[4]  members (hash): each member's scores and tiebreakers
 -- KEYS[5]  scores (sorted set): the ranking's distinct scores, for dense ranks
+-- KEYS[6]  the ranking's metadata, see read-metadata.lua
 -- ARGV[1]  board config as cached by the Worker, see read-board.lua
 -- ARGV[2]  the current day's time range, see read-board.lua
 -- ARGV[3]  ranking id
@@ -16,6 +17,7 @@
 -- Retry: safe, read-only.
 --
 -- Needs from read-board.lua: rank_mode, tie, validated
+-- Needs from read-metadata.lua: read_metadata
 
 local ranking_key = KEYS[2]
 local metadata_key = KEYS[3]
@@ -46,12 +48,13 @@ local from = math.max(0, math.min(position - radius, total - size))
 local entries = redis.call('ZRANGE', ranking_key, from, from + size - 1, 'WITHSCORES')
 local better_count = from
 local members = {}
+local scores = {}
 if rank_mode ~= 'ordinal' then
   better_count = redis.call('ZCOUNT', rank_mode == 'dense' and scores_key or ranking_key, '-inf', '(' .. entries[2])
 end
 for i = 1, #entries, 2 do
   members[#members + 1] = string.sub(entries[i], prefix_length + 1)
+  scores[#members] = entries[i + 1]
 end
-local metadata = redis.call('HMGET', metadata_key, '\255', unpack(members))
-local revision = table.remove(metadata, 1)
+local revision, metadata = read_metadata(metadata_key, members, scores)
 return validated(revision, { 'page', total, from, better_count, entries, metadata })

@@ -76,9 +76,16 @@ export interface SetMetadataResult {
 }
 
 export const runSetMetadata = defineScript<
-  [operation: string, board: string, metadata: string, members: string, ranking: string],
-  [member: string, metadata: string, expiresAtMs: number, resultUntilMs: number],
-  SetMetadataResult | Expired
+  [
+    operation: string,
+    board: string,
+    metadata: string,
+    members: string,
+    ranking: string,
+    ...windowMetadata: string[],
+  ],
+  [member: string, metadata: string, expiresAtMs: number, resultUntilMs: number, day: number],
+  SetMetadataResult | Expired | DayMismatch
 >(withClock(setSource), (reply) => {
   const [kind] = list(reply);
   switch (kind) {
@@ -88,6 +95,6 @@ export const runSetMetadata = defineScript<
     case "metadata_full":
       return { kind };
     default:
-      return expired(reply);
+      return decodeDayMismatch(reply);
   }
 });

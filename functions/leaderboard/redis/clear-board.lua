@@ -3,8 +3,8 @@
 --
 -- KEYS[1]    operation (string): the result of this call; the only key with a TTL
 -- KEYS[2]    board (string): the board's configuration
--- KEYS[3..]  the board's other keys: metadata, members, sequence, rankings and their scores; KEYS[6] is the all-time
---            ranking
+-- KEYS[3..]  the board's other keys: metadata, members, sequence, rankings with their scores and metadata; KEYS[6] is
+--            the all-time ranking
 -- ARGV[1]    random part of the new revision, or '' to delete the board
 -- ARGV[2]    expires_at_ms: deadline after which the call is rejected
 -- ARGV[3]    result_until_ms: when the stored result expires

@@ -19,6 +19,8 @@ export interface BoardKeys {
   ranking(id: string): string;
   /** Sorted set: the distinct scores of a ranking. Used only with `rankMode: "dense"`. */
   scores(id: string): string;
+  /** Hash: the metadata of a ranking's scores (see `submit-metadata.lua`). For the all-time ranking, it is `metadata`. */
+  metadataOf(id: string): string;
   /** String: the result of a write, retained until no copy of the write can still arrive. */
   operation(id: string): string;
 }
@@ -32,6 +34,7 @@ export function boardKeys(space: BoardSpace, board: string): BoardKeys {
     sequence: `${base}:sequence`,
     ranking: (id) => `${base}:ranking:${id}`,
     scores: (id) => `${base}:scores:${id}`,
+    metadataOf: (id) => (id === ALL_TIME ? `${base}:metadata` : `${base}:metadata:${id}`),
     operation: (id) => `${base}:operation:${id}`,
   };
 }

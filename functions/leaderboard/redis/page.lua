@@ -5,6 +5,7 @@
 -- KEYS[2]  ranking (sorted set): the entries, best first
 -- KEYS[3]  metadata (hash): each member's metadata
 -- KEYS[4]  scores (sorted set): the ranking's distinct scores, for dense ranks
+-- KEYS[5]  the ranking's metadata, see read-metadata.lua
 -- ARGV[1]  board config as cached by the Worker, see read-board.lua
 -- ARGV[2]  the current day's time range, see read-board.lua
 -- ARGV[3]  limit: maximum number of results
@@ -19,6 +20,7 @@
 -- If the last entry read is gone, a binary search among equal scores finds its position.
 --
 -- Needs from read-board.lua: rank_mode, tie, validated
+-- Needs from read-metadata.lua: read_metadata
 
 local ranking_key = KEYS[2]
 local metadata_key = KEYS[3]
@@ -63,15 +65,16 @@ local is_last_page = #entries < 2 * limit and (#entries > 0 or from == 0)
 local total = is_last_page and from + #entries / 2 or redis.call('ZCARD', ranking_key)
 local better_count = from
 local members = {}
-local metadata = { false }
+local scores = {}
 local prefix_length = tie == 'member' and 0 or 17
 for i = 1, #entries, 2 do
   members[#members + 1] = string.sub(entries[i], prefix_length + 1)
+  scores[#members] = entries[i + 1]
 end
+local revision, metadata = false, {}
 if #members > 0 then
-  metadata = redis.call('HMGET', metadata_key, '\255', unpack(members))
+  revision, metadata = read_metadata(metadata_key, members, scores)
 end
-local revision = table.remove(metadata, 1)
 if rank_mode ~= 'ordinal' and #members > 0 then
   better_count = redis.call('ZCOUNT', rank_mode == 'dense' and scores_key or ranking_key, '-inf', '(' .. entries[2])
 end

@@ -12,6 +12,7 @@ import pageSource from "./page.lua";
 import amongSource from "./rank-among.lua";
 import ranksSource from "./ranks.lua";
 import readBoardSource from "./read-board.lua";
+import readMetadataSource from "./read-metadata.lua";
 
 /**
  * The arguments that a script checks before it reads: the text of the cached or guessed board, and the current day
@@ -31,17 +32,26 @@ export interface ReadResult<Reply> {
 
 /** Reads entries starting at a position, or after a given entry if `position` is empty. */
 export const runPage = defineScript<
-  [board: string, ranking: string, metadata: string, scores: string],
+  [board: string, ranking: string, metadata: string, scores: string, ownMetadata: string],
   [...GuardArgs, limit: number, position: number | "", storedScore: number | "", element: string],
   ReadResult<RankingSlice> | Correction
->(withClock(readBoardSource, pageSource), (reply) => decodeRead(reply, decodeSlice));
+>(withClock(readBoardSource, readMetadataSource, pageSource), (reply) =>
+  decodeRead(reply, decodeSlice),
+);
 
 /** Reads a member's entry and its neighbours. The reply is null if the member is not in the ranking. */
 export const runAround = defineScript<
-  [board: string, ranking: string, metadata: string, members: string, scores: string],
+  [
+    board: string,
+    ranking: string,
+    metadata: string,
+    members: string,
+    scores: string,
+    ownMetadata: string,
+  ],
   [...GuardArgs, rankingId: string, member: string, radius: number],
   ReadResult<RankingSlice | null> | Correction
->(withClock(readBoardSource, aroundSource), (reply) =>
+>(withClock(readBoardSource, readMetadataSource, aroundSource), (reply) =>
   decodeRead(reply, (fields) => (fields[0] === "no_such_member" ? null : decodeSlice(fields))),
 );
 
@@ -83,10 +93,10 @@ interface FoundMember {
 
 /** Reads each member's entry in request order, with null for members that are not in the ranking. */
 export const runRankAmong = defineScript<
-  [board: string, ranking: string, members: string, metadata: string],
+  [board: string, ranking: string, members: string, metadata: string, ownMetadata: string],
   MemberScoresArgs,
   ReadResult<readonly (FoundMember | null)[]> | Correction
->(withClock(readBoardSource, memberScoresSource, amongSource), (reply) =>
+>(withClock(readBoardSource, memberScoresSource, readMetadataSource, amongSource), (reply) =>
   decodeRead(reply, ([kind, elements, scores, metadata]) => {
     if (kind !== "among") throw new MalformedReply();
     const [elementList, metadataList] = [list(elements), list(metadata)];

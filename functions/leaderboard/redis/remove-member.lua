@@ -6,7 +6,7 @@
 -- KEYS[3]    metadata (hash): each member's metadata
 -- KEYS[4]    members (hash): each member's scores and tiebreakers
 -- KEYS[5..]  rankings: all-time; the current and previous UTC day, week and month; the periods that can be current or
---            previous in other time zones. Then the scores of each ranking
+--            previous in other time zones. Then the scores of each ranking, and then the metadata of each
 -- ARGV[1]    member
 -- ARGV[2]    expires_at_ms: deadline after which the call is rejected
 -- ARGV[3]    result_until_ms: when the stored result expires
@@ -72,11 +72,15 @@ if board then
     end
     redis.call('HDEL', members_key, member)
   end
+  local has_window_metadata = windows ~= '-' and redis.call('HEXISTS', metadata_key, '\254') == 1
   for i = 5, last_ranking do
     local element = element_by_ranking[ARGV[i]]
     local score = element and rank_mode == 'dense' and redis.call('ZSCORE', KEYS[i], element)
     if element then
       redis.call('ZREM', KEYS[i], element)
+    end
+    if element and has_window_metadata and i > 5 then
+      redis.call('HDEL', KEYS[i + 2 * (last_ranking - 4)], member)
     end
     if score and redis.call('ZCOUNT', KEYS[i], score, score) == 0 then
       redis.call('ZREMRANGEBYSCORE', KEYS[i + last_ranking - 4], score, score)

@@ -20,7 +20,7 @@ local function replay(submit, recorded)
   return (is_same_board or is_retry) and { 'result', result, is_retry and 0 or 1 } or nil
 end
 
--- Registers the command that undoes a write.
+-- Registers the command that undoes a write. With `may_fail`, a full store may reject it without stopping the others.
 local function on_rollback(submit, command)
   submit.undo_log[#submit.undo_log + 1] = command
 end
@@ -44,7 +44,8 @@ local function all_or_nothing(submit, apply)
     redis.call('DEL', submit.operation_key)
   end
   for i = #submit.undo_log, 1, -1 do
-    redis.call(unpack(submit.undo_log[i]))
+    local call = submit.undo_log[i].may_fail and redis.pcall or redis.call
+    call(unpack(submit.undo_log[i]))
   end
   if not succeeded then
     local error_text = type(outcome) == 'table' and outcome.err or outcome

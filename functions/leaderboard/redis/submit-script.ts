@@ -21,11 +21,19 @@ import { type Correction, decodeCorrection } from "./corrections.ts";
 import type { BoardKeys } from "./keys.ts";
 import submitSource from "./submit.lua";
 import membersSource from "./submit-members.lua";
+import metadataSource from "./submit-metadata.lua";
 import rankingsSource from "./submit-rankings.lua";
 import resultSource from "./submit-result.lua";
 
 const SUBMIT_SOURCE = withClock(
-  withTuples(adoptSource, resultSource, membersSource, rankingsSource, submitSource),
+  withTuples(
+    adoptSource,
+    resultSource,
+    membersSource,
+    rankingsSource,
+    metadataSource,
+    submitSource,
+  ),
 );
 
 export type SubmitOutcome =
@@ -77,6 +85,7 @@ export async function sendSubmit(
       keys.sequence,
       ...rankings.map(({ id }) => keys.ranking(id)),
       ...(board.rankMode === "dense" ? rankings.map(({ id }) => keys.scores(id)) : []),
+      ...rankings.map(({ id }) => keys.metadataOf(id)),
     ],
     [
       board.text,

@@ -6,7 +6,8 @@
 -- KEYS[3]     metadata (hash): each member's metadata
 -- KEYS[4]     members (hash): each member's scores and tiebreakers
 -- KEYS[5]     sequence (string): the last reserved tiebreaker
--- KEYS[6..]   rankings: all-time, then the windows. With dense ranks, the scores of each ranking follow
+-- KEYS[6..]   rankings: all-time, then the windows. With dense ranks, the scores of each ranking follow. Last,
+--             the metadata of each
 -- ARGV[1]     board config as cached by the Worker, or a placeholder if it has none (a guess, see adopt-board.lua)
 -- ARGV[2]     expires_at_ms: deadline after which the call is rejected
 -- ARGV[3]     result_until_ms: when the stored result expires
@@ -36,18 +37,25 @@
 -- Needs from tuples.lua: tuples
 -- Needs from adopt-board.lua: adopt_board
 -- Needs from submit-result.lua: all_or_nothing, replay, store_result
--- Needs from submit-members.lua: REVISION_FIELD, format_integer, read_members
+-- Needs from submit-members.lua: format_integer, read_members
+-- Needs from submit-metadata.lua: plan_metadata, store_metadata
 -- Needs from submit-rankings.lua: apply_moves, plan_moves, read_rank
 
 local function decode_submit()
   local rank_mode = ARGV[10]
   local keys = { unpack(KEYS, 6) }
-  local ranking_count = rank_mode == 'dense' and #keys / 2 or #keys
+  local ranking_count = #keys / (rank_mode == 'dense' and 3 or 2)
   local first_submission = 14 + 2 * ranking_count
   local rankings = {}
   for id, expires_at_ms in tuples(2, ARGV, 14, first_submission - 1) do
     local i = #rankings + 1
-    rankings[i] = { id = id, key = keys[i], scores_key = keys[ranking_count + i], expires_at_ms = expires_at_ms }
+    rankings[i] = {
+      id = id,
+      key = keys[i],
+      scores_key = rank_mode == 'dense' and keys[ranking_count + i] or nil,
+      metadata_key = keys[#keys - ranking_count + i],
+      expires_at_ms = expires_at_ms,
+    }
   end
   local submissions = {}
   for member, score, metadata in tuples(3, ARGV, first_submission) do
@@ -78,23 +86,13 @@ local function decode_submit()
     order = ARGV[13],
     rankings = rankings,
     submissions = submissions,
+    board_metadata = {},
     undo_log = {},
   }
 end
 
 local function is_applied(submit, previous, score)
   return submit.mode ~= 'best' or score ~= previous
-end
-
--- With 'best', metadata belongs to the run that first reached the best score. A restore only adds metadata that is
--- missing.
-local function should_store_metadata(submit, submission, previous, score)
-  if submission.metadata == '' then
-    return false
-  elseif submit.mode == 'keep' or submit.mode == 'add' then
-    return redis.call('HEXISTS', submit.metadata_key, submission.member) == 0
-  end
-  return is_applied(submit, previous, score)
 end
 
 -- A member that already has the new score meets the condition, so that the caller can retry.
@@ -140,7 +138,6 @@ return all_or_nothing(submit, function()
   local all_time = submit.rankings[1]
   local total = redis.call('ZCARD', all_time.key)
   local results = {}
-  local metadata = {}
   for n, submission in ipairs(submit.submissions) do
     local member = members[submission.member]
     local previous = member.scores[all_time.id]
@@ -157,10 +154,7 @@ return all_or_nothing(submit, function()
     apply_moves(submit, places, member, moves)
     total = total + (previous and 0 or 1)
     local score = member.scores[all_time.id]
-    if should_store_metadata(submit, submission, previous, score) then
-      metadata[#metadata + 1] = member.name
-      metadata[#metadata + 1] = submission.metadata
-    end
+    plan_metadata(submit, submission, member, moves)
     results[n] = format_result(submit, previous, score, read_rank(submit, all_time, member), total)
   end
 
@@ -168,8 +162,6 @@ return all_or_nothing(submit, function()
   -- even on a store that aborts the whole script when it rejects a write.
   local result = 'done ' .. submit.order .. ' ' .. table.concat(results, ';')
   local reply = store_result(submit, result, submit.result_until_ms)
-  if #metadata > 0 then
-    redis.call('HSET', submit.metadata_key, REVISION_FIELD, submit.revision, unpack(metadata))
-  end
+  store_metadata(submit)
   return reply
 end)

@@ -82,20 +82,29 @@ describe("with a cached board, one round trip is enough for:", () => {
 });
 
 describe("a submit with three windows", () => {
-  const measure = async (expect: ExpectStatic, submits: readonly number[]) => {
+  const measure = async (
+    expect: ExpectStatic,
+    submits: readonly number[],
+    most: number,
+    metadata?: string,
+  ) => {
     await calls().submit(await calls().newBoard(), [["ann", 1]]);
     for (const tie of TIES) {
       const board = await calls().newBoard({ windows: [...WINDOWS], tie, rankMode: "competition" });
       for (const score of submits) {
-        const options = { ...withIdempotencyKey(`k${score}`), metadata: '{"x":1}' };
+        const options = { ...withIdempotencyKey(`k${score}`), ...(metadata && { metadata }) };
         const spent = await commands(() => calls().submit(board, [["ann", score]], options));
-        expect(spent, `${tie} ${score}`).toBeLessThanOrEqual(18);
+        expect(spent, `${tie} ${score}`).toBeLessThanOrEqual(most);
       }
     }
   };
 
   it("runs at most 18 commands, for a new member and for one that moves", async ({ expect }) => {
-    await measure(expect, [5, 9, 2]);
+    await measure(expect, [5, 9, 2], 18);
+  });
+
+  it("runs at most three more for each window if it has metadata", async ({ expect }) => {
+    await measure(expect, [5, 9, 2], 27, '{"x":1}');
   });
 });
 
@@ -213,9 +222,11 @@ describe("the store retains", () => {
       await removeMember(fixture.request({ deadlineMs }), board, "nobody");
       const ttls = await storedKeys(fixture);
       const expected = new Map<string, number>(
-        WINDOWS.map((window) => {
+        WINDOWS.flatMap((window) => {
           const { id, expiresAtMs } = getPeriod(window, toDay(nowMs));
-          return [`${board}:ranking:${id}`, expiresAtMs - nowMs];
+          return ["ranking", "metadata"].map(
+            (part) => [`${board}:${part}:${id}`, expiresAtMs - nowMs] as const,
+          );
         }),
       );
       for (const [key, ttlMs] of ttls) {

@@ -2,11 +2,14 @@ import { describe, inject, it } from "vitest";
 import { ignoreStalls } from "../../../local/testing/faults/ignore-stalls.ts";
 import { createTap } from "../../../local/testing/faults/redis-interceptor.ts";
 import { TIES } from "../board-config.ts";
-import { deleteBoard } from "../board-lifecycle.ts";
+import { deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { removeMember, setMetadata } from "../members.ts";
 import { readAround, readRange } from "../read-ranking.ts";
+import { restoreScores } from "../restore-scores.ts";
+import { getPeriod, toDay } from "../time-windows.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
+import { storedKeys } from "./stored-keys.ts";
 
 const tap = createTap(() => createFixture(inject("redis")).inspect());
 const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
@@ -85,5 +88,75 @@ describe("the metadata of a member", () => {
     );
     fixture.setAhead(0);
     expect(await tap.again()).toEqual(["expired", expect.any(Number)]);
+  });
+});
+
+describe("the metadata of a window's score", () => {
+  const MONTHLY = windowed("monthly");
+  const month = () => getPeriod("monthly", toDay(Date.now()));
+  const restore = (board: string, score: number, metadata: string | null, isMonth = true) =>
+    restoreScores(
+      fixture.request(),
+      board,
+      [{ member: "ann", score, metadata }],
+      isMonth ? { window: "monthly", endsAtMs: month().endsAtMs } : null,
+    );
+  const ttlsOf = async (board: string) =>
+    [...(await storedKeys(fixture))].flatMap(([key, ttl]) =>
+      key.startsWith(`${board}:metadata:`) ? [ttl] : [],
+    );
+
+  /** Ann has an older record of 9, and 5 in this month. */
+  async function boardWithRecord(tie: (typeof TIES)[number] = "earliest") {
+    const board = await newBoard({ tie, mode: "best", windows: ["monthly"] });
+    await restore(board, 9, '"record"', false);
+    await submit(board, [["ann", 5]], { metadata: '"this month"' });
+    return board;
+  }
+
+  it("is that of its own run, until setMetadata replaces all", async ({ expect }) => {
+    for (const tie of TIES) {
+      const board = await boardWithRecord(tie);
+      await submit(board, [["ann", 4]], { metadata: '"worse"' });
+      const both = async () => [...(await shown(board)), ...(await shown(board, MONTHLY))];
+      expect(await both(), tie).toEqual(['1 ann 9 "record"', '1 ann 5 "this month"']);
+      await rename(board, "ann", "Ann");
+      expect(await both(), tie).toEqual(['1 ann 9 "Ann"', '1 ann 5 "Ann"']);
+    }
+  });
+
+  it("is restored and corrected without changing the all-time ranking", async ({ expect }) => {
+    const board = await boardWithRecord();
+    await restore(board, 6, null);
+    expect(await shown(board, MONTHLY)).toEqual(['1 ann 6 "this month"']);
+    await restore(board, 7, '"restored"');
+    expect(await shown(board, MONTHLY)).toEqual(['1 ann 7 "restored"']);
+    expect(await shown(board)).toEqual(['1 ann 9 "record"']);
+  });
+
+  it("expires with the window, and is erased with the member or the board", async ({ expect }) => {
+    const erasers = [
+      (board: string) => removeMember(fixture.request(), board, "ann"),
+      (board: string) => resetBoard(fixture.request(), board),
+      (board: string) => deleteBoard(fixture.request(), board),
+    ];
+    for (const tie of TIES) {
+      for (const erase of erasers) {
+        const board = await boardWithRecord(tie);
+        expect(await ttlsOf(board)).toEqual([expect.closeTo(month().expiresAtMs - Date.now(), -5)]);
+        await erase(board);
+        expect(await ttlsOf(board), tie).toEqual([]);
+      }
+    }
+  });
+
+  it("is the member's one value on a board that 0.17.0 wrote", async ({ expect }) => {
+    const board = await newBoard({ tie: "member", mode: "best", windows: ["monthly"] });
+    const [redis, keys] = [fixture.inspect(), fixture.keys(board)];
+    for (const id of ["all", month().id])
+      await redis.command(["ZADD", keys.ranking(id), -5, "ann"]);
+    await redis.command(["HSET", keys.metadata, "ann", '"Ann"']);
+    await submit(board, [["bob", 3]], { metadata: '"Bob"' });
+    expect(await shown(board, MONTHLY)).toEqual(['1 ann 5 "Ann"', '2 bob 3 "Bob"']);
   });
 });

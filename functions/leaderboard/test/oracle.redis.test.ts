@@ -99,7 +99,7 @@ async function runBoard(expect: ExpectStatic, definition: BoardDefinition, seed:
         const metadata = JSON.stringify({ updates });
         const { kind } = await setMetadata(fixture.request(), "board", { member, metadata });
         const isKnown = oracle.scoreIn("all", member) !== null;
-        if (isKnown) oracle.metadata.set(member, metadata);
+        if (isKnown) oracle.setMetadata(member, metadata);
         expect(kind).toBe(isKnown ? "replaced" : "no_such_member");
       }
     }
@@ -161,7 +161,7 @@ async function compare(expect: ExpectStatic, comparison: Comparison): Promise<vo
     if (id === null) continue;
     const entries = oracle.sorted(id).map((entry) => ({
       ...entry,
-      metadata: oracle.metadata.get(entry.member) ?? null,
+      metadata: oracle.metadataIn(id, entry.member),
     }));
     const total = entries.length;
     expect(await wholeRanking(fixture, choice, 1 + Math.floor(random() * MEMBERS))).toEqual(

@@ -11,6 +11,8 @@ export interface OracleEntry {
   readonly score: number;
   /** Counts changes on the whole board. */
   readonly changedAt: number;
+  /** The metadata that came with this score, in a window. */
+  metadata?: string | undefined;
 }
 
 export interface OracleRank {
@@ -65,7 +67,12 @@ export function createOracle(definition: BoardDefinition) {
   };
 
   return {
-    metadata,
+    metadataIn: (id: string, member: string) =>
+      ranking(id).get(member)?.metadata ?? metadata.get(member) ?? null,
+    setMetadata(member: string, text: string) {
+      metadata.set(member, text);
+      for (const entries of rankings.values()) delete entries.get(member)?.metadata;
+    },
     sorted,
     rankIn,
     scoreIn: (id: string, member: string) => ranking(id).get(member)?.score ?? null,
@@ -81,6 +88,10 @@ export function createOracle(definition: BoardDefinition) {
         const old = ranking(id).get(member)?.score;
         const score_ = next(old, score);
         if (score_ !== old) ranking(id).set(member, { member, score: score_, changedAt: changes });
+        const entry = ranking(id).get(member);
+        const isOwnRun =
+          definition.mode === "set" || (definition.mode === "best" && score_ !== old);
+        if (entry && id !== "all" && isOwnRun && text !== null) entry.metadata = text;
       }
       if (applied && text !== null) metadata.set(member, text);
       return {

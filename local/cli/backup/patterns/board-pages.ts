@@ -34,6 +34,8 @@ export interface BoardCursor {
   readonly cursor: string | null;
   /** When that ranking's period ends, once a page of it has been read. */
   readonly endsAt?: number | undefined;
+  /** Whether the first board's windows have no metadata of their own, so that it need not be repeated. */
+  readonly sharesMetadata?: boolean | undefined;
 }
 
 export const INITIAL_CURSOR: BoardCursor = { list: "", boards: [], rankings: null, cursor: null };
@@ -102,7 +104,11 @@ async function readDefinition(
   return {
     isStart: true,
     lines: [JSON.stringify({ ...definition, ...(isBackup && history) })],
-    next: { ...position, rankings: [{}, ...windows] },
+    next: {
+      ...position,
+      rankings: [{}, ...windows],
+      sharesMetadata: definition.mode === "increment",
+    },
   };
 }
 
@@ -131,7 +137,7 @@ async function readEntries(
   client: TargetClient,
   { board, ranking, position, tally }: RankingPageRequest,
 ): Promise<BoardPage> {
-  const { list, boards, cursor, rankings } = position;
+  const { list, boards, cursor, rankings, sharesMetadata } = position;
   const response = await client.request("GET /leaderboard/boards/{board}/top", {
     path: { board },
     query: { ...ranking, limit: PAGE_SIZE, ...(cursor === null ? {} : { cursor }) },
@@ -150,8 +156,9 @@ async function readEntries(
     endsAt === undefined
       ? {}
       : { window: ranking["window"], endsAt: new Date(endsAt).toISOString() };
+  const hasMetadata = endsAt === undefined || !sharesMetadata;
   const lines = entries.map(({ member, score, metadata }) =>
-    JSON.stringify({ board, ...period, member, score, ...(endsAt === undefined && { metadata }) }),
+    JSON.stringify({ board, ...period, member, score, ...(hasMetadata && { metadata }) }),
   );
   const members = entries.map(({ member }) => member);
   const verdict = tally({ members, total, isFirst: cursor === null, isLast: next === null });
@@ -161,7 +168,7 @@ async function readEntries(
     lines,
     next:
       rest.length > 0
-        ? { list, boards, rankings: rest, cursor: null }
+        ? { list, boards, rankings: rest, cursor: null, sharesMetadata }
         : advanceToNextBoard(position),
     ...(verdict === "incomplete" && {
       gap: `The board ${board} may be missing members, because members kept joining, leaving or moving while it was read ${PASSES_MAX} times. Export it again when it is less busy.`,

@@ -5,7 +5,7 @@
  *
  *     {"board":"arena","order":"desc","mode":"best","tie":"earliest","windows":["daily"],"rankMode":"ordinal"}
  *     {"board":"arena","member":"ann","score":1200,"metadata":{"car":"red"}}
- *     {"board":"arena","window":"daily","endsAt":"2027-02-01T00:00:00.000Z","member":"ann","score":900}
+ *     {"board":"arena","window":"daily","endsAt":"2027-02-01T00:00:00.000Z","member":"ann","score":900,"metadata":{"car":"blue"}}
  */
 
 import * as z from "zod";
@@ -96,7 +96,8 @@ export function createBoardsAdapter(
       // An ended period may have expired in the target.
       if (Date.parse(endsAt ?? "") < Date.now()) return null;
       const ranking = window === undefined ? board : `${board} (${window} until ${endsAt})`;
-      return [`${ranking}/${member}`, JSON.stringify([score, metadata])];
+      // A window's entry without metadata is read with the all-time metadata, so only its score is compared.
+      return [`${ranking}/${member}`, JSON.stringify([score, window ? undefined : metadata])];
     },
     check: validator.check,
     sections: {
