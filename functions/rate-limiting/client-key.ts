@@ -29,7 +29,9 @@ export function clientKey({ apiKey, user, address }: Client): string {
 export function warnIfUnidentified({ apiKey, user, address }: Client): void {
   if (apiKey || user || address) return;
   warnOnce(
-    "Callers without an address share one rate limit. Behind a service binding, forward CF-Connecting-IP, or set `address`, `user` or `apiKey`. To share a limit on purpose, use a constant `user`.",
+    "WebSocketPair" in globalThis
+      ? "Callers without an address share one rate limit. Behind a service binding, forward CF-Connecting-IP, or set `address`, `user` or `apiKey`. To share a limit on purpose, use a constant `user`."
+      : 'Callers without an address share one rate limit. Outside Workers, set `address`, `user` or `apiKey`. If every request passes through Cloudflare, use `address: (c) => c.req.header("CF-Connecting-IP")`.',
   );
 }
 

@@ -34,6 +34,7 @@ import {
   addCharge,
   type RequestCheck,
   recordCharges,
+  requestCharges,
   toRequestCheck,
 } from "./http/request-charges.ts";
 import { withOwnLevels } from "./inline/counter-names.ts";
@@ -136,12 +137,14 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  *   `Kv-Limiter: fail-open`. `closed`, the default: 503 `limiter_unavailable`. One `closed` policy is enough for a 503,
  *   and so is a wrong Redis token.
  * - It takes one round trip to the store, and none for a caller who is known to be over the limit.
- * - A request counts once under a policy, however many limiters in front of its route have that policy. The highest `cost` applies.
+ * - A request counts once under a policy, however many limiters in front of its route have that policy. The highest `cost` applies,
+ *   and if one of them rejects it, it costs nothing under that policy. That holds within one Hono app, including its `route()`s.
+ *   Behind `mount()`, or any other call with a new `Request`, it counts again.
  * - Responses carry `RateLimit-Policy` and `RateLimit`. A limiter inside another one adds its policies to these lists.
  * - Put it after `cors()`, which handles browser preflight requests, and after authentication. Put it before anything
  *   that reads the body or is slow.
  * - Create it once, outside your handlers. Otherwise a `gcra` in its list starts from zero when its numbers change.
- * - It runs in Node, too. There the caller controls `CF-Connecting-IP`, so set `address`.
+ * - It runs in Node, too. There it ignores `CF-Connecting-IP`, which the caller could write, so set `address`.
  *
  * During a flood, an isolate rejects an exhausted key from memory for up to a second, and then sends only as many checks
  * as could succeed by now.
@@ -224,7 +227,16 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     }
     try {
       if (isAllowed) await next();
-      else await rejectRequest(c, decision, options.onLimited);
+      else {
+        // Without a decision, the store is unavailable, and a refund would only delay the response.
+        if (decision !== null && requestCharges(c).size > 0) {
+          const byPolicy = (constant ? prepare().checks : checks).flatMap(
+            ({ outer }) => outer ?? [],
+          );
+          await refund({ byPolicy, key, access: () => inlineContext(c, tenant) });
+        }
+        await rejectRequest(c, decision, options.onLimited);
+      }
     } finally {
       forgetCounters();
       const listed = listedPolicies(c);
@@ -326,6 +338,12 @@ async function correctAll(
     );
     return false;
   }
+}
+
+/** Gives back what outer limiters have charged a rejected request under the same policies. */
+async function refund(charge: RequestCharge): Promise<void> {
+  if (charge.byPolicy.length === 0) return;
+  await correctAll(charge, (context, charged) => settleCharge(context, charged, 0));
 }
 
 /** Sets the error response for a request that does not reach the route. */

@@ -30,8 +30,8 @@ export interface CallerOptions<E extends Env> {
   readonly user?: (c: Context<E>) => CallerId | Promise<CallerId>;
   /**
    * The caller's address, used when there is no API key or user. An IPv6 address counts by its first 64 bits. Default:
-   * Cloudflare's `CF-Connecting-IP` header. Behind your own proxy, return its header. In Node, return the connection's
-   * address. In a list such as `X-Forwarded-For`, only the last address counts, because the caller controls the others.
+   * in a Worker, Cloudflare's `CF-Connecting-IP` header, and elsewhere none. Behind a proxy, return its header, and otherwise
+   * the connection's address. In a list such as `X-Forwarded-For`, only the last address counts, because the caller controls the others.
    * Callers without an address share one limit, and the first logs a warning.
    */
   readonly address?: (c: Context<E>) => string | null | undefined;
@@ -56,12 +56,18 @@ export async function identifyCaller<E extends Env>(
   c: Context<E>,
   options: CallerOptions<E>,
 ): Promise<Client> {
-  const { address = () => c.req.header("CF-Connecting-IP") } = options;
+  const { address = cloudflareAddress<E> } = options;
   return {
     apiKey: parseCallerId("apiKey", await options.apiKey?.(c)),
     user: parseCallerId("user", await options.user?.(c)),
     address: parseCallerId("address", address(c)),
   };
+}
+
+/** Outside Workers, nothing says that Cloudflare is in front, so the caller may have written the header. */
+function cloudflareAddress<E extends Env>(c: Context<E>): string | undefined {
+  if ("WebSocketPair" in globalThis) return c.req.header("CF-Connecting-IP");
+  return undefined;
 }
 
 /**

@@ -26,6 +26,7 @@ function appOf(options: UpstashRateLimitOptions<AnyEnv>, token = database.token)
   };
   const middleware = upstashRateLimit({
     user: (c) => c.req.header("X-User"),
+    address: (c) => c.req.header("CF-Connecting-IP"),
     ...(options.ratelimit === undefined ? { timeout: 30_000, ...options } : options),
   });
   const app = new Hono().use(middleware).get("/", middleware, (c) => c.text("served"));

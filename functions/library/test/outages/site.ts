@@ -92,7 +92,11 @@ export class Site {
       return c.text("ok");
     })
     .get("/session", session(), (c) => c.text("ok"))
-    .get("/limited", rateLimit({ policies: [POLICY] }), (c) => c.text("ok"));
+    .get(
+      "/limited",
+      rateLimit({ policies: [POLICY], address: (c) => c.req.header("CF-Connecting-IP") }),
+      (c) => c.text("ok"),
+    );
   #cookie = "";
   #dropsResponse = false;
 

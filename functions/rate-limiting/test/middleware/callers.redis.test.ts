@@ -1,5 +1,7 @@
 import { Hono } from "hono";
-import { describe } from "vitest";
+import { describe, it } from "vitest";
+import { resetIsolate } from "../../../../local/testing/reset-isolate.ts";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { type RateLimitOptions, rateLimit } from "../../middleware.ts";
 import { createFixture } from "../fixture.ts";
@@ -8,20 +10,31 @@ import { itOnBothStores } from "../stores/both-stores.ts";
 const { redis } = useTestStores("redis");
 
 /** An app that allows each caller one request per hour. */
-function appOf(options: Partial<RateLimitOptions<object>>) {
+function appOf(options: Partial<RateLimitOptions<object>>, create = rateLimit) {
   const fixture = createFixture(redis);
   const policies = [{ name: "api", algorithm: "gcra", limit: 1, windowMs: 3_600_000 }] as const;
   const app = new Hono()
-    .use(rateLimit({ access: () => fixture.request(), policies, ...options }))
+    .use(create({ access: () => fixture.request(), policies, ...options }))
     .get("/", (c) => c.text("served"));
   return { get: async (headers: Record<string, string>) => await app.request("/", { headers }) };
 }
 
 describe("the caller whom the middleware counts", () => {
+  it("is not chosen by CF-Connecting-IP outside Workers", async ({ expect }) => {
+    const warn = spyOnLog("warn");
+    resetIsolate();
+    const app = appOf({}, (await import("../../middleware.ts")).rateLimit);
+    const status = async (address: string) =>
+      (await app.get({ "CF-Connecting-IP": address })).status;
+    expect([await status("192.0.2.1"), await status("192.0.2.2")]).toEqual([200, 429]);
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining("Outside Workers, set `address`"));
+  });
+
   itOnBothStores(
-    "counts the key, else the user, else the address that Cloudflare saw, and never X-Forwarded-For",
+    "counts the key, else the user, else the address, and never X-Forwarded-For",
     async ({ expect }) => {
       const app = appOf({
+        address: (c) => c.req.header("CF-Connecting-IP"),
         apiKey: (c) => c.req.header("X-Key"),
         user: (c) => c.req.header("X-User"),
       });
@@ -43,6 +56,7 @@ describe("the caller whom the middleware counts", () => {
     async ({ expect }) => {
       const ids: readonly unknown[] = [null, "", undefined, Promise.resolve("ann"), 7];
       const app = appOf({
+        address: (c) => c.req.header("CF-Connecting-IP"),
         user: (c) => ids[Number(c.req.header("X-Which"))] as string,
       });
       const status = async (index: number, address: string) =>

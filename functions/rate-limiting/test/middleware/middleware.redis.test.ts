@@ -32,6 +32,8 @@ const policy = (definition: Partial<InlinePolicy> = {}): InlinePolicy => ({
   ...definition,
 });
 
+const address = (c: Context) => c.req.header("CF-Connecting-IP");
+
 type Options = Omit<RateLimitOptions<object>, "access" | "policies">;
 
 /** An app with one route behind the limiter, and how often that route ran. */
@@ -107,7 +109,12 @@ describe("the middleware", () => {
       policy({ ...slow, limit: 1_000 }),
       policy({ ...slow, name: "more", limit: 2_000 }),
     ];
-    const tokens = rateLimit({ access: () => fixture.request(), policies, cost: () => 600 });
+    const tokens = rateLimit({
+      access: () => fixture.request(),
+      policies,
+      cost: () => 600,
+      address,
+    });
     const settled: boolean[] = [];
     const app = new Hono().get("/:used", tokens, async (c) => {
       for (const units of c.req.param("used").split(",")) {
@@ -166,6 +173,7 @@ describe("the middleware", () => {
     const tokens = rateLimit({
       access: () => fixture.request(),
       policies: [policy({ onError: "open" })],
+      address,
     });
     let isDown = false;
     const app = new Hono().get("/", tokens, async (c) => {

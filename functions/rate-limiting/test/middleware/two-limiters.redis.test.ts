@@ -172,6 +172,25 @@ describe("two limiters in front of one route", () => {
     expect(warn).not.toHaveBeenCalled();
   });
 
+  itOnBothStores("charge nothing for a request that the second rejects", async ({ expect }) => {
+    const create = await newIsolate();
+    const quota = { name: "plan", algorithm: "quota", limit: 4, period: "month" } as const;
+    for (const [user, second, rejection] of [
+      ["ann", cost(4), 429],
+      ["bob", cost(6), 422],
+      ["cid", { policies: () => [{ ...quota, limit: 0 }] }, 429],
+    ] as const) {
+      const options = { policies: () => [quota], user: () => user };
+      const app = routers(create(options), create({ ...options, ...second }));
+      const status = async (path: string) => (await app.request(path)).status;
+      await status("/orders");
+      expect(await statuses(app), user).toEqual([rejection, rejection, rejection]);
+      const rest = [];
+      for (let n = 0; n < 4; n += 1) rest.push(await status("/orders"));
+      expect(rest, user).toEqual([200, 200, 200, 429]);
+    }
+  });
+
   it("charge it once across an inner app", async ({ expect }) => {
     const create = await newIsolate();
     const inner = router(create(), "/drivers");
