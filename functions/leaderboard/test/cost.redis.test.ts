@@ -235,7 +235,7 @@ describe("the store retains", () => {
         expect(ttlMs === -1, key).toBe(wanted === -1);
       }
       expect([...ttls.keys()].filter((key) => !key.includes(":operation:")).length).toBe(
-        tie === "member" ? 6 : 8,
+        tie === "member" ? 9 : 11,
       );
     }
   });

@@ -98,9 +98,11 @@ function createWorkload(seed: number) {
   });
 }
 
-/** Redis leaves out `since` where it does not need it. */
+/** Redis leaves out `since` where it does not need it, and expires the count of `replacements` by its real clock. */
 const textOf = (answer: unknown) =>
-  JSON.stringify(answer, (name, value) => (name === "since" ? undefined : value));
+  JSON.stringify(answer, (name, value) =>
+    ["since", "replacements"].includes(name) ? undefined : value,
+  );
 
 describe("Redis and Durable Objects", () => {
   it.for(Array.from({ length: SEEDS }, (_, seed) => seed))(

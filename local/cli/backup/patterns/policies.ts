@@ -76,7 +76,8 @@ export function createPoliciesAdapter(
     if (stored === null) return false;
     const conflict = findConflict(stored, line);
     if (conflict !== null) log?.(`${conflict} It was left unchanged.`);
-    const isNewer = isRedeclared(toDefinition(stored), line, line);
+    const settings = { burst: line["limit"], onError: "closed", ...line };
+    const isNewer = isRedeclared(toDefinition(stored), line, settings);
     if (isNewer)
       log?.(
         `The policy ${line.policy} has been redefined in code since the backup, and keeps its settings.`,
