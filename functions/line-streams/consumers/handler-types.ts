@@ -6,7 +6,7 @@ import type { DeadLetter } from "../../../shared/client/patterns/line-streams/to
 import type { Registered } from "../../../shared/client/register.ts";
 import type { ConsumerSettings } from "../../../shared/config/webhooks.ts";
 
-/** `id` changes only with a redrive. If `deliveries` is above 1, an earlier call may already have had its effect. */
+/** A message in a call of `handle`. An earlier call with the same `id` may already have had its effect. */
 export interface ConsumedMessage<Payload = unknown> extends Omit<Message, "payload" | "receipt"> {
   /** The JSON that was sent, so a `Date` arrives as a string. Its type is not checked at run time. */
   readonly payload: Payload;
@@ -26,7 +26,13 @@ export interface ConsumedDeadLetter<Payload = unknown>
     Pick<DeadLetter, "lastError" | "permanent"> {}
 
 interface HandlerFunctions<Env> {
-  /** @param signal aborted after `timeoutMs`, and when the message is lost and will be redelivered */
+  /**
+   * Returning acknowledges the message. It is retried if the handler throws or returns a failure: an `Error`, a
+   * `Response` without a 2xx status, a rejection from `Promise.allSettled`, or an array with one of these. Promises in a
+   * returned array are awaited. The same goes for `handleAll` and `onDeadLetter`.
+   *
+   * @param signal aborted after `timeoutMs`, and when the message is lost and will be redelivered
+   */
   handle(message: ConsumedMessage, env: Env, signal: AbortSignal): unknown;
   /**
    * Receives what `handle` throws, and timeouts. Default: logs a warning, or an error if there will be no retry, with
@@ -42,8 +48,7 @@ interface HandlerFunctions<Env> {
    *
    * - If it throws, exceeds `timeoutMs` (30 s if unset) or is interrupted by a crash or deployment, it gets up to ten
    *   attempts over about nine minutes. A Redis outage can use up all but the last.
-   * - It runs again if a handler that had lost the message fails afterwards, or if a redriven message fails again,
-   *   under its new ID.
+   * - It runs again if a handler that had lost the message fails afterwards, or if a redriven message fails again.
    *
    * **It is missed** if:
    *
@@ -82,9 +87,9 @@ export interface BatchHandlerOptions<Env>
   extends BatchSettings,
     Pick<HandlerOptions<Env>, "onError" | "onDeadLetter"> {
   /**
-   * Returning acknowledges all messages, except those that you `fail`. If it throws, it is called again with parts of
-   * the batch to find the bad messages, so make it safe to repeat. `onError` is called for each message whose delivery
-   * has failed.
+   * Returning acknowledges all messages, except those that you `fail`. If it throws or returns a failure, it is
+   * called again with parts of the batch to find the bad messages, so make it safe to repeat. `onError` is called for
+   * each message whose delivery has failed.
    *
    * @param signal aborted after `timeoutMs`, and when all of the messages are lost and will be redelivered
    */

@@ -135,7 +135,7 @@ export const DEAD_LETTERS = {
 
 export const REDRIVE = {
   operation: "line-streams.redrive",
-  summary: "Redrive dead letters: send them to this group again as new messages",
+  summary: "Redrive dead letters: send them to this group again, with the same ids",
   scope: "write",
   mutates: true,
   params: GroupParams,

@@ -3,7 +3,7 @@
  * Serializes messages as JSON, leaving the text of each payload unchanged.
  */
 
-import { messageId, parseProducedAt } from "../identifiers/message-id.ts";
+import { parseProducedAt } from "../identifiers/message-id.ts";
 import { encodeReceipt } from "../identifiers/receipt.ts";
 import type { ListedMessage } from "../listings.ts";
 import type { Delivery } from "../poll.ts";
@@ -14,9 +14,9 @@ export function serializeMessages(messages: readonly Delivery[]): string {
 }
 
 export function serializeMessage(message: Delivery): string {
-  const { partition, deliveries, key, payload, streamId } = message;
+  const { id, partition, deliveries, key, payload, streamId } = message;
   const producedAt = parseProducedAt(streamId);
-  return withRawPayload({ id: messageId(message), partition, key }, payload, {
+  return withRawPayload({ id, partition, key }, payload, {
     deliveries,
     receipt: encodeReceipt(message),
     producedAt,

@@ -2,6 +2,8 @@
  * @module
  * A message id has the form `<milliseconds>-<sequence>-<partition>`. The first two parts are its id in the partition's
  * stream, where ids only increase. The partition makes it unique within the topic.
+ *
+ * A redrive appends the message to its partition again. It keeps its id, which then differs from its position.
  */
 export interface MessagePosition {
   readonly partition: number;

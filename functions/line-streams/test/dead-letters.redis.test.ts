@@ -66,7 +66,7 @@ it.for([
     for (const _redrive of [1, 2]) {
       await redriveAll(fixture.request(), OF(topic));
       const messages = await calls.take(topic);
-      expect(messages).toMatchObject([{ firstId: "1-0-0", key: "k", payload: "7" }]);
+      expect(messages).toMatchObject([{ id: "1-0-0", key: "k", payload: "7" }]);
       await calls.settle(topic, messages, nack());
       await calls.take(topic);
     }

@@ -1,7 +1,7 @@
 /**
  * @module
  * Redrives all dead letters that a group has now, which takes many requests. Their ids are listed before the first is
- * redriven. A message that fails again gets a new id, so none is redriven twice.
+ * redriven, so none is redriven twice, even if it fails again meanwhile.
  */
 import type { Client } from "../../../../shared/client/index.ts";
 import { unwrap } from "../../view/unwrap.ts";

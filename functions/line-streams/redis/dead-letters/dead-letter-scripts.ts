@@ -25,6 +25,20 @@ export interface DeadLetter {
   readonly isPermanent: boolean;
 }
 
+/** A message that a script has just made a dead letter. */
+export interface NewDeadLetter {
+  readonly id: string;
+  /** Its position, in the form of an id. The two differ if the message was redriven. */
+  readonly entryId: string;
+}
+
+export function decodeNewLetters(reply: RedisReply | undefined): NewDeadLetter[] {
+  return list(reply ?? []).map((letter) => {
+    const [id, entryId] = list(letter);
+    return { id: text(id), entryId: text(entryId) };
+  });
+}
+
 /** Reads dead letters, the oldest message first. `letters` has those of `ids` that fit into `bytesMax`. */
 export const runListDeadLetters = defineScript<
   [group: string, dead: string, letters: string],
@@ -52,7 +66,7 @@ export function decodeDeadLetter([name, letter]: readonly RedisReply[]): DeadLet
   const position = parseMessageId(id);
   const parts: unknown = JSON.parse(text(letter));
   if (position === null || !Array.isArray(parts)) throw new MalformedReply();
-  const [deliveries, diedAtMs, consumer, key, payload, error = "", permanent = 0] =
+  const [deliveries, diedAtMs, consumer, key, payload, error = "", permanent = 0, , redrivenAtMs] =
     parts as RedisReply[];
   return {
     id: messageId(position),
@@ -61,7 +75,7 @@ export function decodeDeadLetter([name, letter]: readonly RedisReply[]): DeadLet
     payload: text(payload),
     deliveries: integer(deliveries),
     consumer: decodeConsumer(text(consumer)),
-    producedAtMs: parseProducedAt(position.streamId),
+    producedAtMs: integer(redrivenAtMs ?? parseProducedAt(position.streamId)),
     diedAtMs: integer(diedAtMs),
     lastError: text(error) === "" ? undefined : text(error),
     isPermanent: integer(permanent) === 1,

@@ -1,5 +1,6 @@
 #!lua flags=no-writes,allow-key-locking
--- Reads dead letters, oldest message first, after a cursor. The letter at the cursor may be gone by now.
+-- Reads dead letters, oldest message first, after a cursor. The letter at the cursor may be gone by now, or have
+-- moved to the back because it was redriven and has failed again.
 --
 -- KEYS[1]  group (hash): the group's config and consumers
 -- KEYS[2]  dead (sorted set): ids of the dead letters, oldest message first
@@ -31,7 +32,8 @@ if config ~= cached_config then
 end
 local from = 0
 if after_id ~= '' then
-  local rank = redis.call('ZRANK', dead_key, after_id)
+  local is_in_place = (redis.call('ZSCORE', dead_key, after_id) or -1) + 0 == tonumber(after_score)
+  local rank = is_in_place and redis.call('ZRANK', dead_key, after_id)
   from = rank and rank + 1 or redis.call('ZCOUNT', dead_key, '-inf', '(' .. after_score)
 end
 local ids = redis.call('ZRANGE', dead_key, from, from + limit - 1)

@@ -9,9 +9,9 @@
 -- ARGV[4]    its partition
 -- ARGV[5]    group name
 --
--- Returns { 'page', { { partition, id, key, payload, 1 if it is running, deliveries, consumer, due_ms, error or '' },
---   ... }, { partition, id } to continue after or {} } or { 'stale', group }. It never returns a nonce, from which a
---   receipt could be made.
+-- Returns { 'page', { { partition, id, key, payload, first id or '', 1 if it is running, deliveries, consumer, due_ms,
+--   error or '' }, ... }, { partition, id } to continue after or {} } or { 'stale', group }. It never returns a nonce,
+--   from which a receipt could be made.
 -- Retry: safe, read-only.
 --
 -- Needs from clock.lua: now_ms
@@ -65,6 +65,7 @@ local function read_row(position, now)
     id,
     message.key,
     message.payload,
+    message.first_id or '',
     delivery.nonce ~= NO_NONCE and due_ms > now and 1 or 0,
     delivery.count,
     position.consumer,

@@ -39,6 +39,22 @@ describe("a handler in `consumers`", () => {
     expect(logged.join()).toContain("returned a response with status 404");
   });
 
+  it("has failed if it returns failed work, and so have its hooks", async ({ expect }) => {
+    const fail = (text: string) => Promise.reject(new Error(text));
+    const { topic } = createConsumedTopic({
+      maxDeliveries: 1,
+      handle: () => [fail("no mailbox")],
+      onError: () => [fail("no tracker")],
+      onDeadLetter: () => Promise.allSettled([fail("no database")]),
+    });
+    await topic.send(1);
+    await until(() => logged.some((line) => /onDeadLetter has failed.*no database/s.test(line)));
+    expect(logged.join()).toMatch(/onError has thrown too.*no tracker/s);
+    const { deadLetters } = await topic.group("g").deadLetters();
+    expect(deadLetters).toMatchObject([{ lastError: "Error: no mailbox" }]);
+    await topic.group("g").discard({ all: true });
+  });
+
   it("is aborted after `timeoutMs`, which frees its slot and its key", async ({ expect }) => {
     const signals: AbortSignal[] = [];
     const errors: unknown[] = [];

@@ -38,7 +38,7 @@ export interface ConsumeOptions {
 
 /**
  * Processes messages until `params.signal` is aborted. A message is acknowledged when `work` returns. If `work` throws or
- * returns a failed `Response`, it is redelivered after a delay, or becomes a dead letter after the group's `maxDeliveries` or a `PermanentError`.
+ * returns a failure (`run-to-end.ts`), it is redelivered after a delay, or becomes a dead letter after the group's `maxDeliveries` or a `PermanentError`.
  *
  * - An ordered group passes each partition's messages to `work` in sequence, and different partitions concurrently.
  * - A message's visibility timeout is extended while `work` runs. The signal of `work` is aborted after `timeoutMs`, and if

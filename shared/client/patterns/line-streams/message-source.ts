@@ -7,7 +7,7 @@ import type { Problem } from "../../problem.ts";
 
 /** A delivered message. */
 export type Message = {
-  /** Unique within the topic, and the same for each redelivery. */
+  /** Unique within the topic, and the same for each redelivery, also after a redrive. */
   id: string;
   /** Its partition, from 0. */
   partition: number;

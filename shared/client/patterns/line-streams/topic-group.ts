@@ -32,7 +32,7 @@ import { groupDispatcher } from "./topic-definition.ts";
 
 export interface Group<Payload = unknown> {
   /**
-   * Processes messages until `signal` is aborted. A message is acknowledged when `work` returns, and redelivered if it throws.
+   * Processes messages until `signal` is aborted. A message is acknowledged when `work` returns, and redelivered if it throws or returns a failure.
    * Throw a `PermanentError` to make it a dead letter at once, or a `RetryAfterError` to choose the delay. To save a round
    * trip, the consumer polls for the next message while it acknowledges the previous one, unless the group is ordered.
    *
@@ -59,7 +59,7 @@ export interface Group<Payload = unknown> {
    * for await (const { id, lastError } of mails.deadLetters()) console.log(id, lastError);
    */
   deadLetters(options?: DeadLetterOptions): Pages<DeadLetterPage<Payload>, DeadLetter<Payload>>;
-  /** Sends dead letters to this group again, as new messages. */
+  /** Sends dead letters to this group again. Each keeps its `id`, and starts over with its deliveries. */
   redrive(options?: RedriveOptions): Promise<{ redriven: number }>;
   /**
    * Permanently deletes dead letters: those with these `ids`, or all of them.

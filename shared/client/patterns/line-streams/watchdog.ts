@@ -7,6 +7,7 @@
 
 import { onAbort } from "../../platform/abortable.ts";
 import { groupLabel, type LoggedGroup } from "./failure.ts";
+import { runToEnd } from "./run-to-end.ts";
 
 /** A group whose handlers are merely slow must not flood the log. */
 const WARNING_INTERVAL_MS = 600_000;
@@ -28,18 +29,6 @@ export interface WatchdogOptions extends LoggedGroup {
 }
 
 type HandlerCall = (signal: AbortSignal) => unknown;
-
-/** `fetch` resolves for any status, so a handler that ends with it, or with `Promise.all` of it, does not throw. */
-function throwIfFailed(result: unknown): void {
-  const failed = [result]
-    .flat()
-    .filter((one) => one instanceof Response)
-    .filter(({ ok }) => !ok);
-  // An unread body keeps its connection open.
-  for (const { body } of failed) body?.cancel().catch(() => {});
-  if (failed[0])
-    throw new Error(`The handler returned a response with status ${failed[0].status}.`);
-}
 
 export class Watchdog {
   readonly #options: WatchdogOptions;
@@ -65,7 +54,7 @@ export class Watchdog {
     this.#stallTimer = setTimeout(() => this.#warn(), this.#options.stalledMs);
     this.#runningCount += 1;
     try {
-      throwIfFailed(await call(signal));
+      await runToEnd(() => call(signal));
     } finally {
       this.#runningCount -= 1;
       if (this.#runningCount === 0) clearTimeout(this.#stallTimer);
@@ -100,7 +89,7 @@ export async function runWithTimeout(
     }, timeoutMs);
   });
   try {
-    throwIfFailed(await Promise.race([timeout, call(controller.signal)]));
+    await Promise.race([timeout, runToEnd(() => call(controller.signal))]);
   } finally {
     if (timer !== undefined) clearTimeout(timer);
     unlisten();
