@@ -16,7 +16,7 @@
 --
 -- Needs from trim-floor.lua: find_trim_floor, names_at_floor, next_id, parse_id
 -- Needs from trim-expired.lua: trim_expired
--- Needs from scan.lua: scan
+-- Needs from scan.lua: count_unread, scan
 -- Needs from clock.lua: now_ms
 
 local topic_key = KEYS[1]
@@ -38,9 +38,9 @@ local found_old = 0
 local holders = {}
 local length_holders = {}
 
-local function note_holders(groups)
+local function note_holders(stream, groups)
   for _, group in ipairs(groups) do
-    if parse_id(group.floor) < cutoff_ms and (group.pending > 0 or group.lag ~= 0) then
+    if parse_id(group.floor) < cutoff_ms and (group.pending > 0 or count_unread(stream, group, 0) > 0) then
       holders[#holders + 1] = group.name
     end
   end
@@ -53,7 +53,7 @@ local function trim(stream, length, expired)
     return false
   end
   if expired then
-    note_holders(groups)
+    note_holders(stream, groups)
     local count, has_more = trim_expired(stream, expired, length, cutoff_ms, floor)
     trimmed = trimmed + count
     length = length - count

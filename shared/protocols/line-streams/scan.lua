@@ -47,13 +47,21 @@ local function list_groups(reply)
   return groups
 end
 
--- Returns how many entries a group has not read, and whether there may be more. Redis does not know that of a group
--- that started in the middle of the stream. `counted` is the group's sum over earlier streams: while that is 0, at
--- least one entry is read, so that a group with a backlog never looks drained.
+-- Returns how many entries a group has not read, and whether there may be more. Redis has no `lag` for a group that
+-- started in the middle of the stream. Otherwise, its `lag` can include for good the entries that produce-append.lua
+-- has undone, so it is used only for a backlog that does not end within a page.
+--
+-- `counted` is the group's sum over earlier streams. While that is 0, at least one entry is read, so that a group with
+-- a backlog never looks drained, and a drained one never has a backlog.
 local function count_unread(stream, group, counted)
-  if group.lag then
-    return group.lag, false
+  if group.lag == 0 then
+    return 0, false
   end
-  local found = scan(stream, '(' .. group['last-delivered-id'], '+', UNREAD_COUNT_MAX, counted == 0 and 1 or 0)
-  return found.count, found.is_cut_short or found.count == UNREAD_COUNT_MAX
+  local limit = group.lag and FIRST_PAGE_SIZE or UNREAD_COUNT_MAX
+  local found = scan(stream, '(' .. group['last-delivered-id'], '+', limit, counted == 0 and 1 or 0)
+  local has_more = found.is_cut_short or found.count == limit
+  if has_more and group.lag then
+    return math.max(group.lag, found.count), false
+  end
+  return found.count, has_more
 end
