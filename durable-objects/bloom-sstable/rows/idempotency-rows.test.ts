@@ -17,6 +17,17 @@ describe("the stored results of a flushed log", () => {
     expect([...rows.known(15)].flat().map(({ id }) => id)).toEqual(["w500"]);
   });
 
+  it("do not replace a newer result that has the place of an expired one", async ({ expect }) => {
+    const rows = new OpRows(nodeSql());
+    const expiring = [opUntil(10, "early")];
+    rows.keep(expiring);
+    const copied = await rows.copy(expiring, async () => {});
+    rows.forget(15);
+    rows.keep([opUntil(20, "late")]);
+    rows.replace(copied);
+    expect([...rows.known(15)].flat().map(({ id }) => id)).toEqual(["late"]);
+  });
+
   it("are not copied again once they fill a row, which stays until they are forgotten", async ({
     expect,
   }) => {

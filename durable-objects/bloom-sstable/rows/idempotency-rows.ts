@@ -85,6 +85,8 @@ export function deserializeOps(known: string): readonly KnownOp[] {
 export interface CopyCheckpoint {
   readonly lastPlace: string;
   readonly retainedPlaces: readonly string[];
+  /** The `generation` of the table to which these places refer. */
+  readonly generation: number;
 }
 
 export class OpRows {
@@ -93,6 +95,8 @@ export class OpRows {
   readonly #sql: Sql;
   /** The place of each result that has been copied into a full row. */
   readonly #places = new WeakMap<KnownOp, string>();
+  /** Changes whenever `forget` empties `ops`, because SQLite then numbers new rows from 1 again. */
+  #generation = 0;
 
   constructor(sql: Sql) {
     this.#sql = sql;
@@ -110,7 +114,7 @@ export class OpRows {
   }
 
   keep(ops: readonly KnownOp[]): void {
-    for (const { row } of splitIntoRows(ops)) this.#insert(row, latestExpiryMs(row));
+    for (const { row } of splitIntoRows(ops)) this.#insert(row);
   }
 
   /** @param sequence that of the commit, which tells the snapshots that have these writes from those that lack them */
@@ -174,20 +178,20 @@ export class OpRows {
     const lastPlace = this.#lastPlace();
     const retainedPlaces = [...new Set(ops.flatMap((op) => this.#places.get(op) ?? []))];
     const uncopied = ops.filter((op) => !this.#places.has(op));
-    // All rows get the same expiry. Otherwise `forget` could empty the table during a pause, and the next row would
-    // reuse an older row's number.
-    const untilMs = latestExpiryMs(ops);
+    const generation = this.#generation;
     for (const { row, isFull } of splitIntoRows(uncopied)) {
       if (row[0] !== uncopied[0]) await pause();
-      this.#insert(row, untilMs);
+      this.#insert(row);
       if (!isFull) break;
       const place = this.#lastPlace();
       for (const op of row) this.#places.set(op, place);
     }
-    return { lastPlace, retainedPlaces };
+    return { lastPlace, retainedPlaces, generation };
   }
 
-  replace({ lastPlace, retainedPlaces }: CopyCheckpoint): void {
+  replace({ lastPlace, retainedPlaces, generation }: CopyCheckpoint): void {
+    // The obsolete rows are gone already, and newer results may have their places.
+    if (generation !== this.#generation) return;
     const statement = `DELETE FROM ops
       WHERE place <= CAST(? AS INTEGER) AND place NOT IN (SELECT value FROM json_each(?))`;
     this.#sql.run(statement, lastPlace, `[${retainedPlaces.join()}]`);
@@ -255,10 +259,12 @@ export class OpRows {
     );
     const statement = `DELETE FROM ${table} WHERE rowid < CAST(? AS INTEGER)`;
     this.#sql.run(statement, end?.id ?? Number.MAX_SAFE_INTEGER);
+    if (table === "ops" && end === undefined) this.#generation += 1;
     return end?.is_needed === 0;
   }
 
-  #insert(ops: readonly KnownOp[], untilMs: number): void {
+  #insert(ops: readonly KnownOp[]): void {
+    const untilMs = latestExpiryMs(ops);
     this.#sql.run("INSERT INTO ops (until_ms, known) VALUES (?, ?)", untilMs, serializeOps(ops));
   }
 
