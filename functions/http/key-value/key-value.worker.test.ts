@@ -58,9 +58,9 @@ describe("a key", () => {
     expect((await put(path, "4", under("a", "9"))).status).toBe(200);
   });
 
-  it("can be guarded by four locks, and rejects a fifth", async ({ expect }) => {
+  it("can be guarded by locks of four spaces, and rejects a fifth", async ({ expect }) => {
     const path = newKey();
-    const under = (lock: string) => ({ "Kv-Fence": `jobs/${lock}/1` });
+    const under = (space: string) => ({ "Kv-Fence": `${space}/lock/1` });
     for (const lock of ["a", "b", "c", "d"]) {
       expect((await put(path, "1", under(lock))).status).toBeLessThan(300);
     }
@@ -79,6 +79,10 @@ describe("a key", () => {
       "./b/7",
       "a b/c/7",
       "a/b/7, a/b/8",
+      "a/*/7",
+      "a/b,/7",
+      "a/..,b/7",
+      "a/1,2,3,4,5,6,7,8,9/7",
     ]) {
       const answer = await put(newKey(), "1", { "Kv-Fence": fence });
       expect([fence, answer.code]).toEqual([fence, "bad_header"]);

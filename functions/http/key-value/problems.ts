@@ -1,7 +1,7 @@
 import { RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
 import {
   DEDUP_WINDOW_MS,
-  FENCES_MAX,
+  FENCED_SPACES_MAX,
   OPS_MAX,
 } from "../../../shared/protocols/records/write-conditions.ts";
 import type { Retention } from "../../../shared/protocols/records/write-types.ts";
@@ -26,12 +26,12 @@ export const rejectKey = defineProblems({
       "Send the cursor exactly as you received it, with the same prefix, or leave it out to start at the beginning.",
     errors: [{ at: "query.cursor", message: "is not a cursor of this list" }],
   },
-  // @error too_many_fences: The key already tracks the fencing tokens of as many locks as it can. Guard it with one of
-  //   those locks, or use another key.
+  // @error too_many_fences: The key already tracks the fencing tokens of as many spaces as it can. Guard it with a lock
+  //   in one of those spaces, or use another key.
   too_many_fences: {
     status: 409,
-    title: "Too many locks for one key",
-    detail: `This key was already written under ${FENCES_MAX} other locks, which is the maximum. Guard it with one of these locks, or use another key.`,
+    title: "Too many lock spaces for one key",
+    detail: `This key was already written under locks of ${FENCED_SPACES_MAX} other spaces, which is the maximum. Guard it with a lock in one of those spaces, or use another key.`,
   },
   // @error too_many_ops: One key, item or store received too many writes in a short time. Spread the writes over more
   //   of them, and [check `outcome`](docs/guides/errors.md#find-out-whether-a-write-took-effect) before you retry.

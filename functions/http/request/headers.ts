@@ -1,5 +1,6 @@
 import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
 import { NAME_CHARACTERS } from "../../../shared/kernel/name-rule.ts";
+import { FENCED_LOCKS_MAX } from "../../../shared/protocols/records/write-conditions.ts";
 
 /** The declaration of a request header: its format, and the error message for an invalid value. */
 export interface RequestHeader {
@@ -73,14 +74,14 @@ export const IF_NONE_MATCH_ANY: RequestHeader = {
   usual: /^\*?$/,
 };
 
-const NAME = `(?!\\.{1,2}/)${NAME_CHARACTERS}`;
+const NAME = `(?!\\.{1,2}[/,])${NAME_CHARACTERS}`;
 
 export const KV_FENCE: RequestHeader = {
   name: "Kv-Fence",
-  pattern: new RegExp(`^${NAME}/${NAME}/[1-9]\\d{0,14}$`),
+  pattern: new RegExp(`^${NAME}/${NAME}(?:,${NAME}){0,${FENCED_LOCKS_MAX - 1}}/[1-9]\\d{0,14}$`),
   rule: "must be <space>/<lock>/<fence>, with the fence of your lease, given once",
   description:
-    "`<space>/<lock>/<fence>`, with the fencing token of a lock. Rejects the write if the key was changed under a higher token of that lock. A deleted key remembers the token for a day.",
+    "`<space>/<lock>/<fence>`, with the fencing token of a lease. For a lease on several locks, list them all, separated by commas. Rejects the write if the key was changed under a higher token of any of them. A deleted key remembers the token for a day.",
 };
 
 export const LAST_EVENT_ID: RequestHeader = {

@@ -43,6 +43,7 @@ export function parsePrecondition(call: Pick<Call, "header">): Precondition | nu
 export function parseFence(call: Pick<Call, "header">): Fence | null {
   const fence = call.header("Kv-Fence");
   if (fence === undefined) return null;
-  const slashIndex = fence.lastIndexOf("/");
-  return { lock: fence.slice(0, slashIndex), number: Number(fence.slice(slashIndex + 1)) };
+  const [space, names = "", number] = fence.split("/");
+  const [lock = "", ...otherLocks] = new Set(names.split(",").map((name) => `${space}/${name}`));
+  return { lock, ...(otherLocks.length > 0 && { otherLocks }), number: Number(number) };
 }

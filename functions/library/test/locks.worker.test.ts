@@ -118,3 +118,34 @@ describe("LOCK_STORE", () => {
     expect(data?.redisNodes ?? error?.detail).toEqual(expected);
   });
 });
+
+describe.for(Object.entries(TRANSPORTS))("the `held` of several locks %s", ([, transport]) => {
+  const kv = transport();
+  const store = kv.store(newName());
+  type Write = (key: string, held: HeldLock) => Promise<unknown>;
+
+  it.for(
+    Object.entries<Write>({
+      "a store's set": (key, held) => store.set(key, 1, { held }),
+      "a store's increment": (key, held) => store.increment(key, { held }),
+      "a store's batch": (key, held) => store.batch([{ put: { key, value: 1 } }], { held }),
+      "the ring's update": (key, held) => kv.ring.update(key, () => 1, { held }),
+      "the quorum's set": (key, held) => kv.quorum.set(key, 1, { held }),
+      "the shards' delete": (key, held) => kv.shards.delete(key, { held }),
+    }),
+  )("fences %s under each of them", async ([, write], { expect }) => {
+    const [space, key] = [newName(), newName()];
+    const writeUnder = (names: string[]) =>
+      kv.lock(names, (held) => write(key, held).then(() => held), { space });
+    const late = (held: HeldLock) => write(key, held).then(() => "written", codeOf);
+    const [alone, firstPayer] = [await writeUnder(["shop"]), await writeUnder(["ann", "shop"])];
+    expect(await late(alone)).toBe("stale_fence");
+    const evicted = await writeUnder(["ann"]);
+    await writeUnder(["ann"]);
+    for (let payer = 0; payer < 10; payer += 1) await writeUnder([`payer ${payer}`, "shop"]);
+    const lastPayer = await writeUnder(["zoe", "shop"]);
+    await writeUnder(["shop"]);
+    for (const held of [firstPayer, evicted, lastPayer])
+      expect(await late(held)).toBe("stale_fence");
+  });
+});

@@ -8,7 +8,7 @@ import { withClock } from "../../redis/clock.ts";
 import type { RedisReply } from "../../redis/port.ts";
 import { expired, integer, list, MalformedReply, text } from "../../redis/reply.ts";
 import conditionsSource from "./write-conditions.lua";
-import { type ConditionalWrite, retentionMs } from "./write-conditions.ts";
+import { type ConditionalWrite, locksOf, retentionMs } from "./write-conditions.ts";
 import type { RecordWritten, Retention } from "./write-types.ts";
 
 /** Prepends `clock.lua` and `write-conditions.lua` to a script, for `defineScript`. */
@@ -21,7 +21,8 @@ export function conditionArgs({ op, condition, expiresAtMs }: ConditionalWrite) 
   const version = condition.kind === "version" ? condition.version : "";
   const retainUntilMs = expiresAtMs + retentionMs(op);
   const { kind, fence } = condition;
-  const conditionText = fence === undefined ? kind : `${kind} ${fence.lock} ${fence.number}`;
+  const conditionText =
+    fence === undefined ? kind : `${kind} ${locksOf(fence).join()} ${fence.number}`;
   return [expiresAtMs, retainUntilMs, op.id, op.body, op.nonce, conditionText, version] as const;
 }
 

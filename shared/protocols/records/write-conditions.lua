@@ -7,7 +7,7 @@
 -- ARGV[3]  operation id
 -- ARGV[4]  operation body: a hash of the request's body, or '' without an idempotency key
 -- ARGV[5]  operation nonce
--- ARGV[6]  condition, or `<condition> <lock> <number>` if the write has a fencing token
+-- ARGV[6]  condition, or `<condition> <lock>,<lock>,... <number>` if the write has a fencing token
 -- ARGV[7]  the version that the condition refers to
 --
 -- evaluate_write(version or false, ops or false) returns nil and the operations to save if the write should be applied.
@@ -32,7 +32,8 @@ local expected_version = ARGV[7]
 -- write-conditions.ts explains these constants.
 local OPS_MAX = 256
 local DEDUP_ENTRIES_MAX = 64
-local FENCES_MAX = 4
+local FENCED_SPACES_MAX = 4
+local FENCED_LOCKS_MAX = 8
 local PROBE_VERSION = '~'
 
 local now = now_ms()
@@ -48,8 +49,75 @@ local function condition_suffix(nonce)
   return string.match(nonce, '%..*')
 end
 
+-- The name under which a record stores the highest evicted token of this lock's space.
+local function rest_of_space(lock)
+  return (string.match(lock, '^[^/]*/') or '') .. '*'
+end
+
+local function fence_mark(lock, token)
+  return lock .. ',,,9007199254740991,fenced,' .. token .. ';'
+end
+
+-- Returns a rejection, or nil. `marks` lists the record's tokens as { lock, token, index in the remembered writes }.
+local function check_fence(locks, fence, marks)
+  local rest = rest_of_space(locks)
+  local tokens = {}
+  local spaces = { [rest] = true }
+  local space_count = 1
+  for _, mark in ipairs(marks) do
+    tokens[mark.lock] = tonumber(mark.token)
+    local space = rest_of_space(mark.lock)
+    if not spaces[space] then
+      spaces[space] = true
+      space_count = space_count + 1
+    end
+  end
+  if space_count > FENCED_SPACES_MAX then
+    return { 'too_many_fences' }
+  end
+  local highest = 0
+  for lock in string.gmatch(locks, '[^,]+') do
+    highest = math.max(highest, tokens[lock] or tokens[rest] or 0)
+  end
+  if highest > tonumber(fence) then
+    return { 'stale_fence', highest }
+  end
+  return nil
+end
+
+-- Returns the operations to save: `live` with the token for each of `locks`, and without the locks that this evicts.
+local function with_fence(locks, fence, marks, live)
+  local rest = rest_of_space(locks)
+  local is_held = {}
+  local added = {}
+  for lock in string.gmatch(locks, '[^,]+') do
+    is_held[lock] = true
+    added[#added + 1] = fence_mark(lock, fence)
+  end
+  local room = FENCED_LOCKS_MAX - #added
+  -- Tokens stay text, because Lua would print a large number with an exponent.
+  local highest_evicted = '0'
+  for i = #marks, 1, -1 do
+    local mark = marks[i]
+    if is_held[mark.lock] then
+      live[mark.index] = ''
+    elseif rest_of_space(mark.lock) == rest then
+      if mark.lock ~= rest and room > 0 then
+        room = room - 1
+      else
+        live[mark.index] = ''
+        if tonumber(mark.token) > tonumber(highest_evicted) then
+          highest_evicted = mark.token
+        end
+      end
+    end
+  end
+  local rest_mark = highest_evicted ~= '0' and fence_mark(rest, highest_evicted) or ''
+  return table.concat(live) .. rest_mark .. table.concat(added)
+end
+
 local function evaluate_write(version, ops)
-  local kind, lock, fence = string.match(condition, '^(%a+) ?(%S*) ?(%d*)$')
+  local kind, locks, fence = string.match(condition, '^(%a+) ?(%S*) ?(%d*)$')
   local is_met = kind == 'none'
     or (kind == 'exists' and version)
     or (kind == 'absent' and not version)
@@ -63,9 +131,7 @@ local function evaluate_write(version, ops)
   local oldest_until_ms = now + 60000
   local replay = nil
   local evictable = {}
-  local fence_count = 0
-  local own_fence_index = nil
-  local highest_fence = 0
+  local marks = {}
   for op, id, body, nonce, until_text, effect, recorded_value in
     string.gmatch(ops or '', '(([^,;]*),([^,;]*),([^,;]*),([^,;]*),([^,;]*),([^,;]*);)')
   do
@@ -101,10 +167,7 @@ local function evaluate_write(version, ops)
         active_count = active_count + 1
       end
       if effect == 'fenced' then
-        fence_count = fence_count + 1
-        if id == lock then
-          own_fence_index, highest_fence = live_count, tonumber(recorded_value)
-        end
+        marks[#marks + 1] = { lock = id, token = recorded_value, index = live_count }
       end
     end
   end
@@ -127,22 +190,15 @@ local function evaluate_write(version, ops)
   if used >= OPS_MAX and not is_probe then
     return { 'too_many_ops' }
   end
-  if fence ~= '' then
-    if highest_fence > tonumber(fence) then
-      return { 'stale_fence', highest_fence }
-    end
-    if not own_fence_index and fence_count >= FENCES_MAX then
-      return { 'too_many_fences' }
-    end
+  local fence_rejection = fence ~= '' and check_fence(locks, fence, marks)
+  if fence_rejection then
+    return fence_rejection
   end
   if is_met then
     if fence == '' then
       return nil, table.concat(live)
     end
-    if own_fence_index then
-      live[own_fence_index] = ''
-    end
-    return nil, table.concat(live) .. lock .. ',,,9007199254740991,fenced,' .. fence .. ';'
+    return nil, with_fence(locks, fence, marks, live)
   end
   local retained = table.concat(live)
   if not is_probe or live_count == 0 then

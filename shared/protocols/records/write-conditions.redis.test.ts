@@ -8,6 +8,8 @@ import {
   type ConditionalWrite,
   DEDUP_ENTRIES_MAX,
   evaluateWrite,
+  FENCED_LOCKS_MAX,
+  fenceEntries,
   type KnownOp,
   knownOp,
   OPS_MAX,
@@ -92,7 +94,11 @@ describe("the write conditions in Redis", () => {
           { kind: "version", version: "v1" },
           { kind: "version", version: PROBE_VERSION },
         );
-        const fence = { lock: `s/${pick("a", "a", "b", "c", "d", "e")}`, number: pick(8, 9, 10) };
+        const space = pick("s", "s", "s", "s", "s", "t", "u", "v", "w");
+        const names = Array.from({ length: pick(1, 1, 2, 8) }, () => pick(..."abcdefghijklmn"));
+        const [lock = "", ...otherLocks] = new Set(names.map((name) => `${space}/${name}`));
+        // Real tokens have 13 digits, and a header allows 15.
+        const fence = { lock, otherLocks, number: 1e14 + turn + pick(0, 0, -20) };
         const condition = random() < 0.3 ? { ...wanted, fence } : wanted;
         const isFresh = random() < 0.7;
         const id = isFresh ? `${record}-${turn}` : `${record}-${Math.floor(random() * turn)}`;
@@ -287,6 +293,53 @@ describe("the write conditions in Redis", () => {
     expect(ask(1_001, 10)).toBe("accepted");
     expect(ask(1_002, 12)).toBe("accepted");
     expect(ask(1_003, 11)).toMatchObject({ written: { highest: 12 } });
+  });
+
+  describe("with fencing tokens", () => {
+    /** A record that starts with these stored entries. Returns what becomes of each write. */
+    function record(stored = "") {
+      const model: Model = { version: "v", ops: parseOps(stored) };
+      let nowMs = 0;
+      const writeUnder = (names: Iterable<string>, number: number) => {
+        nowMs += 100_000;
+        const [lock = "", ...otherLocks] = Array.from(names, (name) => `s/${name}`);
+        const condition = { kind: "none", fence: { lock, otherLocks, number } } as const;
+        const op = { id: `${nowMs}`, body: "", nonce: "" };
+        return modelled(model, { op, condition, expiresAtMs: nowMs }, "v", nowMs)?.kind ?? "done";
+      };
+      return { writeUnder, tokens: () => opsText(fenceEntries(model.ops)) };
+    }
+    const mark = (name: string, number: number) => `s/${name},,,9007199254740991,fenced,${number};`;
+
+    it("never admit a stale holder, however many locks a key has seen", ({ expect }) => {
+      const random = seededRandom(7);
+      const { writeUnder, tokens } = record();
+      const highest = new Map<string, number>();
+      const below = (count: number) => Math.floor(random() * count);
+      for (let latest = 50; latest < 2_000; latest += 1) {
+        const names = [...new Set(Array.from({ length: 1 + below(8) }, () => `${below(40)}`))];
+        const number = latest - below(2) * below(50);
+        const isStale = names.some((name) => (highest.get(name) ?? 0) > number);
+        const result = writeUnder(names, number);
+        if (isStale || number === latest) expect(result).toBe(isStale ? "stale_fence" : "done");
+        if (result === "done") for (const name of names) highest.set(name, number);
+      }
+      expect(parseOps(tokens())).toHaveLength(FENCED_LOCKS_MAX + 1);
+    });
+
+    it("admit overlapping holders of unrelated locks", ({ expect }) => {
+      const { writeUnder } = record();
+      const results = [writeUnder("ab", 9), writeUnder("c", 8), writeUnder("de", 7)];
+      expect([...results, writeUnder("db", 7)]).toEqual(["done", "done", "done", "stale_fence"]);
+    });
+
+    it("read and write four single locks in the form of 0.17.0", ({ expect }) => {
+      const [a, b, c, d] = [mark("a", 5), mark("b", 6), mark("c", 7), mark("d", 8)];
+      const { writeUnder, tokens } = record(a + b + c + d);
+      expect([writeUnder("b", 5), writeUnder("a", 6)]).toEqual(["stale_fence", "done"]);
+      expect(tokens()).toBe(b + c + d + mark("a", 6));
+      expect([writeUnder("ed", 7), writeUnder("ed", 9)]).toEqual(["stale_fence", "done"]);
+    });
   });
 
   it("forget writes that can no longer arrive, and then accept new ones", async ({ expect }) => {

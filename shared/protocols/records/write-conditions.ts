@@ -22,8 +22,11 @@
  *    applied. Otherwise it proves that only for attempts within `remembersMs`: a write that had expired before another
  *    arrived is evicted first, so while it remains, the other does too.
  * 6. A record remembers the highest fencing token of each lock under which it was written, even after it was deleted. A
- *    write with a lower token of that lock changes nothing. The tokens are stored among the remembered writes, so they
- *    are copied wherever the record is copied.
+ *    write changes nothing if its token is lower than that of any of its locks. The tokens are stored among the
+ *    remembered writes, so they are copied wherever the record is copied.
+ * 7. Of each space, a record remembers `FENCED_LOCKS_MAX` locks by name. The highest token of the evicted ones stands
+ *    for every other lock of the space. All its tokens come from one counter, so that never admits a stale holder, and
+ *    rejects a current one only if a later holder of other locks has written the record meanwhile.
  */
 import type { Expired } from "../../kernel/attempts.ts";
 import { RESULT_MARGIN_MS } from "../../kernel/idempotency.ts";
@@ -49,8 +52,11 @@ export const DEDUP_WINDOW_MS = 60_000;
  */
 export const PROBE_VERSION = "~";
 
-/** How many locks can guard one record. */
-export const FENCES_MAX = 4;
+/** How many spaces can have locks that guard one record. */
+export const FENCED_SPACES_MAX = 4;
+
+/** How many locks of one space a record remembers by name. It fits all the locks of one lease. */
+export const FENCED_LOCKS_MAX = 8;
 
 /**
  * How long a deleted record retains its fencing tokens. A former lock holder is assumed not to return later than this.
@@ -184,12 +190,21 @@ export function retentionMs({ body }: Op): number {
 }
 
 function checkFence(fence: Fence, live: readonly KnownOp[]): RecordWritten | null {
-  const marks = fenceEntries(live);
-  const lockEntry = marks.find(({ id }) => id === fence.lock);
-  if (lockEntry === undefined)
-    return marks.length < FENCES_MAX ? null : { kind: "too_many_fences" };
-  const highest = Number(lockEntry.version);
+  const tokens = new Map(fenceEntries(live).map(({ id, version }) => [id, Number(version)]));
+  const spaces = new Set([fence.lock, ...tokens.keys()].map(restOfSpace));
+  if (spaces.size > FENCED_SPACES_MAX) return { kind: "too_many_fences" };
+  const evicted = tokens.get(restOfSpace(fence.lock)) ?? 0;
+  const highest = Math.max(...locksOf(fence).map((lock) => tokens.get(lock) ?? evicted));
   return highest > fence.number ? { kind: "stale_fence", highest } : null;
+}
+
+export function locksOf({ lock, otherLocks = [] }: Fence): readonly string[] {
+  return [lock, ...otherLocks];
+}
+
+/** The name under which a record stores the highest evicted token of this lock's space. No lock has an asterisk. */
+function restOfSpace(lock: string): string {
+  return `${lock.slice(0, lock.indexOf("/") + 1)}*`;
 }
 
 /** The fencing tokens among the remembered writes of a record. */
@@ -202,12 +217,25 @@ export function extraRetentionMs(ops: readonly KnownOp[]): number {
   return fenceEntries(ops).length > 0 ? FENCE_RETENTION_MS : 0;
 }
 
+/** Records the token for each of its locks, and evicts the locks of that space that were used longest ago. */
 function withFence(live: readonly KnownOp[], fence: Fence): readonly KnownOp[] {
-  return [...live.filter(({ id }) => id !== fence.lock), fenceMark(fence)];
+  const locks = locksOf(fence);
+  const rest = restOfSpace(fence.lock);
+  const marks = fenceEntries(live).filter(({ id }) => restOfSpace(id) === rest);
+  const others = marks.filter(({ id }) => id !== rest && !locks.includes(id));
+  const retained = others.slice(Math.max(0, others.length + locks.length - FENCED_LOCKS_MAX));
+  const dropped = marks.filter((mark) => !retained.includes(mark));
+  const evicted = dropped.filter(({ id }) => !locks.includes(id));
+  const highestEvicted = Math.max(0, ...evicted.map(({ version }) => Number(version)));
+  return [
+    ...live.filter((op) => !dropped.includes(op)),
+    ...(highestEvicted > 0 ? [fenceMark(rest, highestEvicted)] : []),
+    ...locks.map((lock) => fenceMark(lock, fence.number)),
+  ];
 }
 
 /** The form in which a record stores a fencing token. It never expires. */
-function fenceMark({ lock, number }: Fence): KnownOp {
+function fenceMark(lock: string, number: number): KnownOp {
   const untilMs = Number.MAX_SAFE_INTEGER;
   return { id: lock, body: "", nonce: "", untilMs, effect: "fenced", version: String(number) };
 }

@@ -20,6 +20,8 @@ export interface StoredRecord extends Content {
 export interface Fence {
   /** `<space>/<name>` */
   readonly lock: string;
+  /** The further locks of a lease on several, in the same form and space. None is listed twice. */
+  readonly otherLocks?: readonly string[];
   readonly number: number;
 }
 
@@ -30,7 +32,7 @@ export type Precondition = (
   | { readonly kind: "absent" }
   | { readonly kind: "version"; readonly version: string }
 ) & {
-  /** The write is rejected if the record was already written under a higher fencing token of this lock. */
+  /** The write is rejected if the record was already written under a higher fencing token of one of these locks. */
   readonly fence?: Fence;
 };
 
@@ -88,7 +90,7 @@ export type RecordWritten =
   | { readonly kind: "too_many_ops" }
   /** The record was already written under a higher fencing token of this lock. */
   | { readonly kind: "stale_fence"; readonly highest: number }
-  /** The record has fencing tokens of `FENCES_MAX` other locks. */
+  /** The record has fencing tokens of `FENCED_SPACES_MAX` other spaces. */
   | { readonly kind: "too_many_fences" };
 
 /** Whether the write changed nothing because of the state of the record. */
