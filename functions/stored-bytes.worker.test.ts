@@ -59,7 +59,7 @@ describe("a stored value", () => {
     ["multipart/x-mixed-replace; boundary=a", "attachment"],
     ["unknown/unknown", "attachment"],
     ["text/plain; charset=utf-8, text/html", "attachment"],
-    ["text/plain; charset=utf-8", null],
+    ["text/plain; charset=UTF-8", null],
     ["application/json", null],
     ["image/png", null],
   ] as const)("of type %s has the disposition %s", async ([type, disposition], { expect }) => {

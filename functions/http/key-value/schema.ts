@@ -129,7 +129,7 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
       returnsStoredType: true,
       replies: {
         200: {
-          description: "The value, with the Content-Type that it was written with",
+          description: "The value, with the Content-Type that it was stored with",
           contentType: "*/*",
           schema: z.any(),
           headers: { ...readHeaders, ETag: "The version, in quotes" },

@@ -103,3 +103,15 @@ it("values have the type Uint8Array only in a store of bytes", () => {
   };
   expectTypeOf(use).toBeFunction();
 });
+
+describe.for(Object.entries(TRANSPORTS))("a long ID in an item %s", ([, transport]) => {
+  it("keeps its digits through updates that share a write", async ({ expect }) => {
+    const [kv, id] = [transport(), newName()];
+    const owner = "76561198000000001";
+    await kv.items.set(id, { owner: Object(JSON).rawJSON(owner) });
+    const add = (field: string) => kv.items.update<object>(id, (old) => ({ ...old, [field]: 1 }));
+    await Promise.all([add("a"), add("b")]);
+    const { response } = await kv.request("GET /cache-aside/items/{id}", { path: { id } });
+    expect(await response?.text()).toBe(`{"owner":${owner},"a":1,"b":1}`);
+  });
+});

@@ -53,6 +53,7 @@ const { options, operands } = readCommandLine({
   },
   operands: FILE_OPERAND,
   more: `A key-value line: {"key":"greeting","value":"Hello"}
+Without a "contentType", the library parses a value that is JSON. "text/plain" keeps it a string.
 Optional: "contentType", "valueBase64" instead of "value", and "expiresAt":"2027-01-31T12:00:00Z".
 To see the format of another pattern, export it. Of two lines for one key, the last one counts, even if
 it has expired. A member may appear only once in a ranking, unless the file is an export.

@@ -44,9 +44,10 @@ export async function readResponse(request: ApiRequest, response: Response): Pro
   if (isProblem) return { error: body as Problem, response };
   // Some error statuses carry data rather than a problem, such as a limiter's decision or a readiness report.
   const isData = body !== undefined && (ok || isFromService);
-  return isData
-    ? { data: body, response }
-    : { error: foreignResponse(request, response, text), response };
+  if (!isData) return { error: foreignResponse(request, response, text), response };
+  // `update` reads an item's text, so its body must stay readable.
+  const isItem = request.route === "GET /cache-aside/items/{id}";
+  return { data: body, response: isItem ? new Response(text, response) : response };
 }
 
 const ADVICE =

@@ -3,9 +3,11 @@
  * The browser of keys, for the four patterns that have them. Edit and Delete apply only to the version that is shown, and Edit
  * retains the content type and the expiry.
  */
+
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import type { Client } from "../../../../shared/client/index.ts";
+import { typeHeaders } from "../../../../shared/client/patterns/key-value/value-codec.ts";
 import { formatDuration } from "../format.ts";
 import { Browser } from "./browser.tsx";
 import { Command } from "./command-button.tsx";
@@ -136,7 +138,7 @@ function Key(props: KeysProps & { readonly name: string }) {
             kv.request(`PUT ${of}/keys/{key}`, {
               path,
               query,
-              headers: { ...condition, "Content-Type": value.type },
+              headers: { ...condition, ...typeHeaders(value.type) },
               body,
             })
           }

@@ -21,7 +21,7 @@ describe("a record in a file", () => {
 
   it("needs only a key and a value", ({ expect }) => {
     const value = new TextEncoder().encode("1");
-    const contentType = "text/plain;charset=UTF-8";
+    const contentType = "text/plain; charset=utf-8";
     expect(parseRecord({ key: "a", value: "1" })).toEqual({
       key: "a",
       contentType,

@@ -6,6 +6,10 @@
  *     {"key":"logo","contentType":"image/png","valueBase64":"iVBORw0KGgo=","expiresAt":"2027-01-31T12:00:00.000Z"}
  */
 import * as z from "zod";
+import {
+  ADAPTER_TEXT_TYPE,
+  storedType,
+} from "../../../../shared/client/patterns/key-value/value-codec.ts";
 import { LIMITS } from "../../../../shared/limits.ts";
 import { anyText, formatSchemaError, strictLineSchema, text, time } from "./line-schema.ts";
 
@@ -19,8 +23,6 @@ export interface KeyRecord {
 
 const BINARY_TYPE = "application/octet-stream";
 const CLOCK_SKEW_MS = 3_600_000;
-/** What `fetch` gives a string. The adapters' spelling of it would let a store's methods parse the text as JSON. */
-const TEXT_TYPE = "text/plain;charset=UTF-8";
 
 const lineSchema = strictLineSchema({
   key: anyText("key", LIMITS.keyBytes),
@@ -44,10 +46,15 @@ export function parseRecord(json: unknown): KeyRecord | string {
   if (!parsed.success) return formatSchemaError(parsed.error);
   const { key, contentType, value, valueBase64, expiresAt } = parsed.data;
   const isText = value !== undefined;
+  const body = new Uint8Array(
+    isText ? Buffer.from(value) : Buffer.from(valueBase64 ?? "", "base64"),
+  );
   const record = {
     key,
-    contentType: contentType ?? (isText ? TEXT_TYPE : BINARY_TYPE),
-    value: new Uint8Array(isText ? Buffer.from(value) : Buffer.from(valueBase64 ?? "", "base64")),
+    // A line without a type, as from Workers KV, is read like a value that `kvNamespace` has put.
+    contentType:
+      contentType ?? (isText ? ADAPTER_TEXT_TYPE : storedType({ body, contentType: BINARY_TYPE })),
+    value: body,
     expiresAtMs: expiresAt === undefined ? null : Date.parse(expiresAt),
   };
   if (record.value.length > LIMITS.valueBytes)

@@ -65,7 +65,7 @@ interface Put {
   readonly query: { readonly ttlMs?: number };
   readonly headers: {
     readonly "Content-Type": string;
-    readonly "Kv-Content-Type"?: string;
+    readonly "Kv-Content-Type": string;
     readonly "If-None-Match"?: "*";
   };
   readonly body: Uint8Array<ArrayBuffer>;
@@ -176,11 +176,12 @@ function createMsetWriter(client: TargetClient, target: KeyValueTarget): BatchWr
   return (lines) => writeWithMset(lines, { sizeOf, send }, target);
 }
 
-/** `Kv-Content-Type` overrides `Content-Type`, and carries the types that a header cannot. */
+/** The service may adjust a `Content-Type`, and a header cannot carry every type. `Kv-Content-Type` is stored as it is. */
 function typeHeader(type: string): Put["headers"] {
-  return /^[ -~]+$/.test(type) && type === type.trim()
-    ? { "Content-Type": type }
-    : { "Content-Type": "application/octet-stream", "Kv-Content-Type": encodeURIComponent(type) };
+  return {
+    "Content-Type": "application/octet-stream",
+    "Kv-Content-Type": encodeURIComponent(type),
+  };
 }
 
 export function serializeItem({

@@ -33,8 +33,15 @@ export interface Codec {
  */
 export const BYTES_TYPE = "application/octet-stream; kv=bytes";
 
-/** The adapters' type for a string. Their callers serialize values themselves, so unlike other plain text, it may be JSON. */
+/**
+ * The type of a string from the adapters or an import. Their callers serialize values themselves, so unlike other plain
+ * text, it may be JSON. Only this exact spelling counts, and a `Content-Type` header never produces it (`storedType`).
+ */
 export const ADAPTER_TEXT_TYPE = "text/plain; charset=utf-8";
+const PLAIN_TEXT_TYPE = "text/plain; charset=UTF-8";
+
+/** Ends the type of a value that is only a long ID, so that it is read as a string. Without it, the value is a number. */
+const ID_SUFFIX = "; kv=id";
 
 /** Marks a value of `kvNamespace` that begins with its metadata, as one line of JSON. */
 export const METADATA_CONTENT_TYPE = "application/vnd.edge-kv-patterns.metadata-and-value";
@@ -58,10 +65,38 @@ export const JSON_OR_BYTES: Codec = {
     const bytes = hasMetadata ? body.slice(body.indexOf(METADATA_END) + 1) : body;
     const text = utf8Text(bytes);
     if (text === null) return bytes;
-    if (hasMetadata || contentType === ADAPTER_TEXT_TYPE) return parseAdapterText(text);
-    return /^text\/plain\b/i.test(contentType) ? text : tryParseJson(text, text);
+    if (isUnparsed(contentType)) return text;
+    const isExact =
+      hasMetadata || contentType === ADAPTER_TEXT_TYPE || contentType.endsWith(ID_SUFFIX);
+    return isExact ? parseAdapterText(text) : tryParseJson(text, text);
   },
 };
+
+/** Whether a value of this type is read as bytes or text, even if it is JSON. */
+export function isUnparsed(contentType: string): boolean {
+  const isPlainText = /^text\/plain\b/i.test(contentType) && contentType !== ADAPTER_TEXT_TYPE;
+  return isPlainText || contentType === BYTES_TYPE;
+}
+
+/** Returns the type with which to store a value that a caller has sent with this `Content-Type`. */
+export function storedType({ body, contentType }: Content<Uint8Array>): string {
+  if (contentType === ADAPTER_TEXT_TYPE) return PLAIN_TEXT_TYPE;
+  // No character of an integer comes after 9, so this rules out other values without decoding them.
+  const mayBeId = body.every((byte) => byte <= 0x39) && isLongId(utf8Text(body)?.trim() ?? "");
+  const needsSuffix = mayBeId && !isUnparsed(contentType) && !contentType.endsWith(ID_SUFFIX);
+  return needsSuffix ? contentType + ID_SUFFIX : contentType;
+}
+
+/** The headers of a write. `Kv-Content-Type` keeps the adapters' spelling, which `storedType` would change. */
+export function typeHeaders(contentType: string): Record<string, string> {
+  const exact = contentType === ADAPTER_TEXT_TYPE && encodeURIComponent(contentType);
+  return { "Content-Type": contentType, ...(exact && { "Kv-Content-Type": exact }) };
+}
+
+/** Whether the text is a JSON integer that comes back from a JavaScript number with other digits. */
+export function isLongId(text: string): boolean {
+  return /^-?[1-9]\d{15,}$/.test(text) && `${Number(text)}` !== text;
+}
 
 /** Parses the text if it is JSON, unless that would change the digits of an ID or a hash. */
 function parseAdapterText(text: string): unknown {
@@ -104,7 +139,7 @@ export function copyBytes(value: unknown): Uint8Array<ArrayBuffer> | null {
 let decoder: InstanceType<typeof TextDecoder> | undefined;
 
 /** Returns `null` if the bytes are not valid UTF-8. */
-function utf8Text(bytes: Uint8Array): string | null {
+export function utf8Text(bytes: Uint8Array): string | null {
   try {
     decoder ??= new TextDecoder("utf-8", { fatal: true });
     return decoder.decode(bytes);

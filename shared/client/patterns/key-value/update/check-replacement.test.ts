@@ -1,0 +1,37 @@
+import { it } from "vitest";
+import { ADAPTER_TEXT_TYPE, BYTES_TYPE, JSON_OR_BYTES } from "../value-codec.ts";
+import { checkReplacement } from "./check-replacement.ts";
+
+const JSON_TYPE = "application/json";
+const ID = "76561198000000001";
+const ROUNDED = Number(ID);
+
+function replace(contentType: string, text: string, value: unknown) {
+  const body = new TextEncoder().encode(text);
+  return checkReplacement({ contentType, body }, JSON_OR_BYTES.encode(value)).body;
+}
+
+it.for<[type: string, stored: string, result: unknown, written: unknown]>([
+  [JSON_TYPE, '"{\\"a\\":1}"', { a: 1 }, '{"a":1}'],
+  [ADAPTER_TEXT_TYPE, '"[1]"', [1], "[1]"],
+  ["text/plain", "ann", ["ann"], '["ann"]'],
+  ["text/plain", "[1]", "[2]", '"[2]"'],
+  [BYTES_TYPE, "[1]", Uint8Array.of(1), Uint8Array.of(1)],
+  [JSON_TYPE, `[${ID},-${ID}]`, [1, -ROUNDED, { id: ROUNDED }], `[1,-${ID},{"id":${ID}}]`],
+  [JSON_TYPE, `[${ID}000001]`, [Number(`${ID}000001`)], `[${ID}000001]`],
+  [JSON_TYPE, `[${ID},"${ROUNDED}"]`, [`${ROUNDED}`, ROUNDED], `["${ROUNDED}",${ID}]`],
+  [JSON_TYPE, `["${ID}"]`, [ROUNDED], `[${ROUNDED}]`],
+  [JSON_TYPE, `[${ID},76561198000000002]`, [], "[]"],
+])("replaces %s %s with %j", ([type, stored, result, written], { expect }) => {
+  expect(replace(type, stored, result)).toEqual(written);
+});
+
+it.for<[type: string, stored: string, result: unknown, error: string]>([
+  [BYTES_TYPE, '["ann"]', [91, "bob"], "stored as bytes"],
+  ["Text/Plain; charset=UTF-8", '{"a":1}', { 0: "{" }, "stored as text/plain"],
+  [JSON_TYPE, `{"id":${ID}}`, { id: `user:${ROUNDED}` }, "rounded copy"],
+  [JSON_TYPE, `[${ID},76561198000000002]`, [ROUNDED], "rounded copy"],
+  [JSON_TYPE, `[${ROUNDED},${ID}]`, [ROUNDED], "rounded copy"],
+])("does not replace %s %s with %j", ([type, stored, result, error], { expect }) => {
+  expect(() => replace(type, stored, result)).toThrow(error);
+});
