@@ -239,9 +239,22 @@ function findMounts(
   return [...mounts, ...calls];
 }
 
-/** Recognizes `cors(…)`, and `limit` after `const limit = rateLimit(…)`, also in another of the project's files. */
+/** Recognizes harmless middleware, and a function that merely skips it: `(c, next) => isOn ? limit(c, next) : next()`. */
 function isHarmless(middleware: Node, file: SourceFile, files: readonly SourceFile[]): boolean {
   const found = findDefinition(middleware, file, files);
+  const { node } = found;
+  if (node?.type !== "ArrowFunctionExpression" || node.body.type !== "ConditionalExpression")
+    return isFromHarmlessModule(found, files);
+  return [node.body.consequent, node.body.alternate].every(
+    (branch) =>
+      branch.type === "CallExpression" &&
+      (nameOf(branch.callee) === (nameOf(node.params[1]) ?? "next") ||
+        isFromHarmlessModule(findDefinition(branch.callee, found.file, files), files)),
+  );
+}
+
+/** Recognizes `cors(…)`, and `limit` after `const limit = rateLimit(…)`, also in another of the project's files. */
+function isFromHarmlessModule(found: Definition, files: readonly SourceFile[]): boolean {
   const { from = "" } =
     found.node?.type === "CallExpression"
       ? findDefinition(found.node.callee, found.file, files)
