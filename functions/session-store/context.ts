@@ -34,6 +34,8 @@ export interface SessionAccess extends SessionStores {
   readonly legacyOwner?: LegacyOwner;
   /** One or more secrets. The first signs new cookies. Cookies signed with the others stay valid. */
   readonly secrets: readonly [SessionSecret, ...SessionSecret[]];
+  /** Whether the session comes from a sign-in in this request that can still fail, so that its predecessor must stay. */
+  readonly isSignInPending?: boolean | undefined;
   /** Returns 22 random characters of base64url. */
   readonly newId: () => string;
   /**

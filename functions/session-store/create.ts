@@ -5,13 +5,12 @@
  * A retry with the same idempotency key gets the same cookie. The token is never stored: it is derived from the key, a
  * signing secret, and a nonce that the store keeps with the result.
  *
- * A browser holds one session cookie, so its previous session is ended atomically with the creation. Otherwise the
- * previous session would stay valid after the user signs out.
+ * A browser holds one session cookie, so a sign-in that succeeds ends its previous session (`replaced.ts`). Otherwise
+ * that would stay valid after the user signs out.
  *
- * At sign-in, the new session can adopt the guest's. The cart and fields move to a new id and token, and the old
- * session ends in the same step. This prevents session fixation, and a concurrent edit is either carried over or
- * rejected. A session is adopted once: signing in again with its cookie, after a lost response or a double click,
- * returns the same new session, with or without an idempotency key.
+ * At sign-in, the new session can adopt the guest's. The cart and fields get a new id and token, which prevents session
+ * fixation. Signing in again with the guest's cookie, after a lost response or a double click, returns the same new
+ * session, with or without an idempotency key.
  */
 import { findSecret } from "../../shared/config/signatures.ts";
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
@@ -26,10 +25,11 @@ import { exceededLimit, type Fields } from "./changes.ts";
 import { newToken, type SessionAccess, signCookie, type UnknownSecret } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { roundedFields } from "./fields.ts";
-import type { SessionTimeouts } from "./lifetime-policy.ts";
+import { deviceLabel, type SessionTimeouts } from "./lifetime-policy.ts";
 import type { Lifetime } from "./record.ts";
 import { sendCreation } from "./redis/create-script.ts";
 import { hashUserId } from "./redis/keys.ts";
+import { completeSignIn, type Replacement } from "./replaced.ts";
 import { removeAfterReply } from "./revoke.ts";
 import { toStoredTenant, visibleTenants } from "./tenants.ts";
 import { deriveInitialToken } from "./tokens.ts";
@@ -67,12 +67,13 @@ export interface CreateSessionOptions extends SessionTimeouts {
 }
 
 export type CreateSessionResult =
-  | (Lifetime & {
-      readonly kind: "created";
-      readonly cookie: string;
-      readonly isAdopted: boolean;
-      readonly isReplay: boolean;
-    })
+  | (Lifetime &
+      Replacement & {
+        readonly kind: "created";
+        readonly cookie: string;
+        readonly isAdopted: boolean;
+        readonly isReplay: boolean;
+      })
   | { readonly kind: "too_many_sessions"; readonly isReplay: boolean }
   | { readonly kind: "too_large" | "too_many_fields"; readonly isReplay?: boolean }
   /** The session to adopt belongs to another signed-in user. */
@@ -84,7 +85,7 @@ export type CreateSessionResult =
 
 /**
  * Creates a session in one round trip, and returns its cookie. If the user then has more than `SESSIONS_MAX`, the least
- * recently renewed session ends.
+ * recently renewed session ends. With `isSignInPending`, the caller must call `completeSignIn`.
  */
 export async function createSession(
   context: SessionAccess,
@@ -115,6 +116,7 @@ export async function createSession(
     sendCreation(context, {
       ...options,
       tenant,
+      device: options.device === null ? null : deviceLabel(options.device),
       adopts: adoptedCookie,
       publicId,
       token,
@@ -143,6 +145,7 @@ export async function createSession(
     token: deriveToken(secret, nonce),
     endsWithBrowser: options.endsWithBrowser,
   };
+  if (!context.isSignInPending) completeSignIn(context, cookie, reply);
   return { ...reply, cookie: signCookie(context, cookie, { kid, secret }) };
 }
 

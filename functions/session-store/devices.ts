@@ -9,11 +9,12 @@ import {
 } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { cookieLifetimeMs } from "./record.ts";
-import { type ListedSession, runList } from "./redis/list-script.ts";
+import { type ListedSession, REPLACEMENT_PENDING_MS, runList } from "./redis/list-script.ts";
 import { touchIfDue } from "./redis/touch.ts";
+import { endReplaced } from "./replaced.ts";
 import { tokenHash } from "./tokens.ts";
 
-export interface Device extends Omit<ListedSession, "expiresAtMs"> {
+export interface Device extends Omit<ListedSession, "expiresAtMs" | "successorId"> {
   /** Whether this is the caller's own session. */
   readonly isCurrent: boolean;
 }
@@ -40,26 +41,36 @@ export async function listSessions(
     }),
   );
   if (reply.kind === "no_session") return reply;
+  await endReplaced(context, cookie, reply);
   if (context.renew !== false) touchIfDue(context, cookie, reply);
-  const devices = filterActiveSessions(reply).map(({ expiresAtMs: _, ...device }) => ({
-    ...device,
-    isCurrent: device.publicId === cookie.publicId,
-  }));
+  const sessions = reply.sessions.filter(({ publicId }) => publicId !== reply.replaced?.publicId);
+  const devices = filterActiveSessions({ ...reply, sessions }, cookie.publicId).map(
+    ({ expiresAtMs: _, ...device }) => ({
+      ...device,
+      isCurrent: device.publicId === cookie.publicId,
+    }),
+  );
   const { kid, nowMs, absoluteExpiresAtMs } = reply;
   const createdAtMs = devices.find(({ isCurrent }) => isCurrent)?.createdAtMs ?? nowMs;
   const lifeMs = cookieLifetimeMs({ createdAtMs, absoluteExpiresAtMs });
   return { kind: "sessions", devices, ...successorCookie(context, cookie, { kid, lifeMs }) };
 }
 
-/** Returns the listed sessions that have not expired, oldest first. */
-export function filterActiveSessions({
-  sessions,
-  nowMs,
-}: {
-  readonly sessions: readonly ListedSession[];
-  readonly nowMs: number;
-}): ListedSession[] {
+/**
+ * Returns the listed sessions that have not expired, oldest first. One that a sign-in is replacing is left out, unless it
+ * is the caller's, so that a browser is not counted as two devices.
+ */
+export function filterActiveSessions(
+  { sessions, nowMs }: { readonly sessions: readonly ListedSession[]; readonly nowMs: number },
+  callerId?: string,
+): Omit<ListedSession, "successorId">[] {
+  const isBeingReplaced = ({ publicId, successorId }: ListedSession) => {
+    const successor = sessions.find((other) => other.publicId === successorId);
+    if (successor === undefined || publicId === callerId) return false;
+    return nowMs < successor.createdAtMs + REPLACEMENT_PENDING_MS;
+  };
   return sessions
-    .filter(({ expiresAtMs }) => expiresAtMs > nowMs)
+    .filter((session) => session.expiresAtMs > nowMs && !isBeingReplaced(session))
+    .map(({ successorId: _, ...session }) => session)
     .sort((a, b) => a.createdAtMs - b.createdAtMs || (a.publicId < b.publicId ? -1 : 1));
 }

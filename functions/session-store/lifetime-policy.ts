@@ -29,8 +29,13 @@ export const FIELDS_MAX = 1_024;
 export const SKUS_MAX = 100;
 export const QUANTITY_MAX = 999;
 export const DEVICE_CHARACTERS_MAX = 128;
-export const DEVICE: RegExp = new RegExp(`^[^\\p{Cc}\\p{Cs}]{1,${DEVICE_CHARACTERS_MAX}}$`, "u");
-export const DEVICE_RULE: string = `must be 1 to ${DEVICE_CHARACTERS_MAX} characters without control characters`;
+export const DEVICE: RegExp = /^[^\p{Cc}\p{Cs}]+$/u;
+export const DEVICE_RULE = "must be at least one character, without control characters";
+
+/** Cuts a device's name to its limit, because it is often a `User-Agent` header of any length. */
+export function deviceLabel(device: string): string {
+  return [...device.slice(0, 2 * DEVICE_CHARACTERS_MAX)].slice(0, DEVICE_CHARACTERS_MAX).join("");
+}
 
 /** The maximum number of active sessions per user. */
 export const SESSIONS_MAX = 100;

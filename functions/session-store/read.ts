@@ -14,9 +14,10 @@ import { cookieLifetimeMs, decodeSession, type Session } from "./record.ts";
 import { withAuthentication } from "./redis/authenticate.ts";
 import readSource from "./redis/read.lua";
 import { touchIfDue } from "./redis/touch.ts";
+import { decodeSessionRef, endReplaced, type Replacement } from "./replaced.ts";
 import { tokenHash } from "./tokens.ts";
 
-export interface SessionFound {
+export interface SessionFound extends Replacement {
   readonly kind: "session";
   readonly session: Session;
   readonly nowMs: number;
@@ -71,7 +72,7 @@ const runRead = defineScript<
   [tokenHash: string, estimateMs: number],
   SessionFound | NoSession
 >(withAuthentication(readSource), (reply) => {
-  const [kind, now, kid, flat, idleTimeout] = list(reply);
+  const [kind, now, kid, flat, replaced, idleTimeout] = list(reply);
   if (kind === "no_session") return { kind };
   if (kind !== "session") throw new MalformedReply();
   return {
@@ -79,6 +80,7 @@ const runRead = defineScript<
     session: decodeSession(flat),
     nowMs: integer(now),
     kid: text(kid),
+    replaced: decodeSessionRef(replaced),
     idleMs: nullable(idleTimeout, integer),
   };
 });
@@ -94,9 +96,11 @@ export async function readSession(
   context: ReadAccess,
   cookie: SessionCookie,
 ): Promise<ReadSessionResult> {
-  const found = await attemptRead(context.attempts, (timeoutMs) =>
-    sendRead(context, cookie, timeoutMs),
-  );
+  const read = () =>
+    attemptRead(context.attempts, (timeoutMs) => sendRead(context, cookie, timeoutMs));
+  let found = await read();
+  // Ending the predecessor can change the cart.
+  if (found.kind === "session" && (await endReplaced(context, cookie, found))) found = await read();
   if (found.kind === "no_session") return found;
   const { session, nowMs, kid, idleMs } = found;
   if (context.renew !== false) touchIfDue(context, cookie, { nowMs, idleMs, ...session });

@@ -14,6 +14,9 @@
  *     m:created m:seen m:until m:absolute        creation, last use, idle expiry, absolute expiry
  *     m:idle                                     idle timeout in ms, if one was set for this session
  *     m:guest                                    1 for a visitor who has not signed in
+ *     m:replaces                                 `<tenant> <user hash> <public id>` of the browser's previous session,
+ *                                                until that has ended (`replaced.ts`)
+ *     m:adopted                                  `cart <sku>=<quantity> ...` as it was adopted, for as long
  *     m:version                                  counts changes of fields and cart
  *     m:bytes m:fields m:skus                    size and number of the fields, number of cart items
  *

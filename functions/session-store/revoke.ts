@@ -27,6 +27,7 @@ import {
 import type { SessionCookie } from "./cookie.ts";
 import { sessionKeys } from "./redis/keys.ts";
 import { runEnd, runEndOthers } from "./redis/revoke-script.ts";
+import { endReplaced } from "./replaced.ts";
 import { tokenHash } from "./tokens.ts";
 
 export type EndSessionResult =
@@ -54,7 +55,9 @@ export async function endSession(
       { timeoutMs },
     ),
   );
-  return markAmbiguous(written);
+  await endReplaced(context, cookie, written.reply);
+  const { replaced: _, ...result } = markAmbiguous(written);
+  return result;
 }
 
 /** Ends the session of each cookie, in one round trip, or in none if there are no cookies. */
@@ -97,6 +100,7 @@ export async function endOtherSessions(
     ),
   );
   if (reply.kind === "no_session") return reply;
+  await endReplaced(context, cookie, reply);
   const { kind, ended, freshLifeMs: lifeMs } = reply;
   if (lifeMs === null) return { kind, ended, cookie: null };
   return {

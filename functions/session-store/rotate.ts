@@ -31,9 +31,10 @@ import { cookieLifetimeMs, type Lifetime } from "./record.ts";
 import { withAuthentication } from "./redis/authenticate.ts";
 import rotateSource from "./redis/rotate.lua";
 import { touchIfDue } from "./redis/touch.ts";
+import { decodeSessionRef, endReplaced, type Replacement } from "./replaced.ts";
 import { deriveSuccessor, tokenHash } from "./tokens.ts";
 
-export interface RotationReply extends Omit<Lifetime, "publicId"> {
+export interface RotationReply extends Omit<Lifetime, "publicId">, Replacement {
   readonly kind: "rotated";
   /**
    * The secret id of the stored successor. It can differ from the one sent, if another request rotated the token first.
@@ -56,7 +57,7 @@ const runRotate = defineScript<
   ],
   RotationReply | NoSession | Expired
 >(withAuthentication(rotateSource), (reply) => {
-  const [kind, storedKid, createdAt, idleExpiresAt, absoluteExpiresAt, now, idleTimeout] =
+  const [kind, storedKid, createdAt, idleExpiresAt, absoluteExpiresAt, now, replaced, idleTimeout] =
     list(reply);
   switch (kind) {
     case "rotated":
@@ -67,6 +68,7 @@ const runRotate = defineScript<
         idleExpiresAtMs: integer(idleExpiresAt),
         absoluteExpiresAtMs: integer(absoluteExpiresAt),
         nowMs: integer(now),
+        replaced: decodeSessionRef(replaced),
         idleMs: nullable(idleTimeout, integer),
       };
     case "no_session":
@@ -108,7 +110,8 @@ export async function rotateSession(
   );
   const reply = markAmbiguous(written);
   if (reply.kind === "no_session") return reply;
-  const { kid: successorKid, nowMs, idleMs, ...times } = reply;
+  const { kid: successorKid, nowMs, idleMs, replaced, ...times } = reply;
+  await endReplaced(context, cookie, { replaced });
   const newCookie = isLogin
     ? signCookie(context, { ...cookie, token: successor }, newestSecret)
     : successorCookie(context, cookie, { kid: successorKid, lifeMs: cookieLifetimeMs(times) })

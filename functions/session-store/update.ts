@@ -22,6 +22,7 @@ import {
 } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { sendUpdate, type UpdateResult } from "./redis/update-script.ts";
+import { endReplaced } from "./replaced.ts";
 
 export interface UpdateOptions {
   readonly changes: readonly Change[];
@@ -51,6 +52,7 @@ export async function updateSession(
   );
   switch (reply.kind) {
     case "result": {
+      await endReplaced(context, cookie, reply);
       const { result, isReplay } = reply;
       return { ...result, isReplay, ...successorCookie(context, cookie, reply) };
     }

@@ -67,7 +67,7 @@ export const CREATE = {
   replies: {
     201: {
       description:
-        "The session was created. If the request has the browser's `Cookie` and an allowed `Origin`, its previous session in this tenant has ended. A retry with the same Idempotency-Key returns the same cookie. If that session has ended, it gets 409 `session_ended`: use a new key. Successful responses are stored for 24 hours, and rejections until the request's deadline",
+        "The session was created. If the request has the browser's `Cookie` and an allowed `Origin`, its previous session in this tenant ends right after this response. A retry with the same Idempotency-Key returns the same cookie. If that session has ended, it gets 409 `session_ended`: use a new key. Successful responses are stored for 24 hours, and rejections until the request's deadline",
       schema: CreateReply,
       headers: { ...SET_COOKIE, ...REPLAY_HEADERS },
     },

@@ -55,8 +55,8 @@ const Device = z
   .string()
   .regex(DEVICE, DEVICE_RULE)
   .meta({
-    description: "A name for the device, shown in the list of sessions",
-    pattern: `^[^\\u0000-\\u001f\\u007f-\\u009f]{1,${DEVICE_CHARACTERS_MAX}}$`,
+    description: `A name for the device, shown in the list of sessions. It is cut to ${DEVICE_CHARACTERS_MAX} characters`,
+    pattern: "^[^\\u0000-\\u001f\\u007f-\\u009f]+$",
   });
 
 const TimeoutMs = z.int().min(TIMEOUT_MS_MIN, TIMEOUT_RULE).max(TIMEOUT_MS_MAX, TIMEOUT_RULE);

@@ -32,6 +32,8 @@ export class LoadedSession implements CurrentSession {
   readonly absoluteExpiresAtMs: number;
   /** Whether the route has failed, or some of its changes could not be saved. */
   hasLostChanges = false;
+  /** Whether the sign-in that created the session has been undone. */
+  isAbandoned = false;
   /** Whether the route has returned, so that no response is left to report a rejected save. */
   isSavedInBackground = false;
   /**
@@ -133,7 +135,8 @@ export class LoadedSession implements CurrentSession {
   async endOrThrow(): Promise<void> {
     const { kind } = await withFailureResponse({ action: "a sign-out", tenant: this.tenant }, () =>
       traced("session-store.middleware-end", async () => {
-        const access = this.#getAccess();
+        // A sign-out right after a sign-in also ends the session before it.
+        const access = { ...this.#getAccess(), isSignInPending: false };
         await endSessions(access, this.#ignoredCookies);
         return await endSession(access, this.#cookie);
       }),
@@ -145,6 +148,7 @@ export class LoadedSession implements CurrentSession {
   /** Ends this session alone. Its cookie is withdrawn first, so that the browser does not get it even if Redis fails. */
   async abandon(): Promise<void> {
     if (this.#isEnded) return;
+    this.isAbandoned = true;
     this.#markEnded();
     await endSession(this.#getAccess(), this.#cookie);
   }

@@ -34,7 +34,16 @@ export function describeThrown(error: unknown): Thrown {
   };
 }
 
-export const isClientError = (status: unknown): status is number =>
+/**
+ * Returns what a route has thrown, if Hono 5 has wrapped it in an `Error` without a message. An app's own error is left
+ * alone, because its cause can be another server's response.
+ */
+export function unwrapThrown(error: unknown): unknown {
+  const isWrapper = error instanceof Error && error.constructor === Error && error.message === "";
+  return isWrapper && !(error.cause instanceof Error) ? error.cause : error;
+}
+
+const isClientError = (status: unknown): status is number =>
   typeof status === "number" && status >= 400 && status < 500;
 
 /** The status that a framework responds with. That of any other error, such as an API client's, is someone else's. */

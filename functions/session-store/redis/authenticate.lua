@@ -13,7 +13,9 @@ local function read_hash(key)
   return fields, flat
 end
 
-local function read_fields(key, names)
+-- Returns these fields of a session, and those that every script needs.
+local function read_fields(key, token_hash, other_names)
+  local names = { 'm:token', 'm:until', 'm:epoch', 'm:public', 'm:replaces', 'p:' .. token_hash, unpack(other_names) }
   local fields = {}
   for i, value in ipairs(redis.call('HMGET', key, unpack(names))) do
     fields[names[i]] = value

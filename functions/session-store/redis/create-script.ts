@@ -12,10 +12,12 @@ import {
   type SessionTimeouts,
 } from "../lifetime-policy.ts";
 import type { Lifetime } from "../record.ts";
+import { decodeSessionRef, encodeSessionRef, type Replacement } from "../replaced.ts";
 import { tokenHash } from "../tokens.ts";
 import { withAuthentication } from "./authenticate.ts";
 import createSource from "./create.lua";
 import { creationKey, hashUserId, sessionKeys } from "./keys.ts";
+import { REPLACEMENT_PENDING_MS } from "./list-script.ts";
 
 export interface CreateRequest extends SessionTimeouts {
   readonly tenant: string;
@@ -25,7 +27,7 @@ export interface CreateRequest extends SessionTimeouts {
   readonly isGuest?: boolean | undefined;
   /** The session to adopt. It belongs to the same tenant, or is a legacy session that the tenant can see. */
   readonly adopts: SessionCookie | null;
-  /** The session to end, of any tenant. Ignored if `adopts` is set. */
+  /** The session to replace, of any tenant. Ignored if `adopts` is set. */
   readonly replaces?: SessionCookie | null | undefined;
   readonly publicId: string;
   readonly token: string;
@@ -36,16 +38,17 @@ export interface CreateRequest extends SessionTimeouts {
 }
 
 export type CreationReply =
-  | (Lifetime & {
-      readonly kind: "created";
-      /** `nonce` and `kid` come from the request that created the session, which may be an earlier one. */
-      readonly nonce: string;
-      readonly kid: string;
-      readonly isAdopted: boolean;
-      readonly isReplay: boolean;
-      /** Public ids of the sessions that ended because the user had too many. */
-      readonly ended: readonly string[];
-    })
+  | (Lifetime &
+      Replacement & {
+        readonly kind: "created";
+        /** `nonce` and `kid` come from the request that created the session, which may be an earlier one. */
+        readonly nonce: string;
+        readonly kid: string;
+        readonly isAdopted: boolean;
+        readonly isReplay: boolean;
+        /** Public ids of the sessions that ended because the user had too many. */
+        readonly ended: readonly string[];
+      })
   | { readonly kind: CreationRejection; readonly isReplay: boolean }
   /** An earlier request with the same idempotency key created a session, which has since ended. */
   | { readonly kind: "session_ended" }
@@ -95,6 +98,8 @@ export function sendCreation(
       FIELDS_MAX,
       previousCookie === null ? "" : tokenHash(previousCookie.token),
       adopts === null ? "" : "adopt",
+      previousCookie === null ? "" : encodeSessionRef(previousCookie),
+      REPLACEMENT_PENDING_MS,
       ...optionalHashFields(request),
     ],
     { timeoutMs },
@@ -130,11 +135,13 @@ const runCreate = defineScript<
     fieldsMax: number,
     replacedTokenHash: string,
     mode: string,
+    replaced: string,
+    pendingMs: number,
     ...facts: string[],
   ],
   CreationReply | Expired
 >(withAuthentication(createSource), (reply) => {
-  const [kind, nonce, result, isReplay, ended] = list(reply);
+  const [kind, nonce, result, isReplay, ended, replaced] = list(reply);
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
   if (kind === "session_ended") return { kind };
   if (kind !== "result") return expired(reply);
@@ -154,5 +161,6 @@ const runCreate = defineScript<
     isAdopted: adopted !== undefined,
     isReplay: integer(isReplay) === 1,
     ended: list(ended).map(text),
+    replaced: decodeSessionRef(replaced),
   };
 });

@@ -1,6 +1,6 @@
 #!lua flags=allow-key-locking
--- Creates a session. It can replace another session, which is then revoked, and adopt the old session's cart and
--- fields.
+-- Creates a session. It can replace another session, and adopt that one's cart and fields. The replaced session stays
+-- active until end-replaced.lua ends it, but no longer counts toward the user's limit.
 --
 -- KEYS[1]     operation (string): `<fingerprint> <nonce> <result>`
 -- KEYS[2]     session (hash, see record.ts)
@@ -24,15 +24,19 @@
 -- ARGV[15]    fields_max
 -- ARGV[16]    token hash of the session to replace, or ''
 -- ARGV[17]    'adopt' to take over its cart and fields, or ''
--- ARGV[18..]  name and value of the session's fields and optional attributes, see record.ts
+-- ARGV[18]    the session to replace, as `m:replaces` names it, or ''
+-- ARGV[19]    pending_ms: for how long a replaced session is left out of its user's list
+-- ARGV[20..]  name and value of the session's fields and optional attributes, see record.ts
 --
--- Returns { 'result', nonce, text, replayed, { public id, ... } }, listing the sessions evicted because there were too
---   many. The text is `created <kid> <public id> <created> <until> <absolute>`, plus ` adopted` after an adoption. Only
---   an adoption can fail, with the text `other_user`, `too_large` or `too_many_fields`. Without any change, it returns
+-- Returns { 'result', nonce, text, replayed, { public id, ... }, replaces }. The list has the sessions that were
+--   evicted for being too many, and `replaces` is ARGV[18] if that session is active. The text is `created <kid>
+--   <public id> <created> <until> <absolute>`, plus ` adopted <version of the old session>` after an adoption. Only an
+--   adoption can fail, with the text `other_user`, `too_large` or `too_many_fields`. Without any change, it returns
 --   { 'mismatch' }, { 'session_ended' } or { 'expired', now }.
 -- Retry: with the same nonce, returns the stored result. If the client resends the request (same idempotency key and
 --   fingerprint, new nonce), it gets the stored result while the session is active, and { 'session_ended' } after that.
---   A rejected adoption is attempted again. A session that has ended is never revived.
+--   An adoption is attempted again if it was rejected, or if the old session is still active and the result is out of
+--   date. A session that has ended is never revived.
 --
 -- TTLs: the operation key expires at result_until_ms, or at rejection_until_ms after a rejection. The session key
 -- expires at the session's idle timeout. The user key lasts at least until the session's absolute timeout.
@@ -62,8 +66,15 @@ local bytes_max = tonumber(ARGV[14])
 local fields_max = tonumber(ARGV[15])
 local old_token_hash = ARGV[16]
 local adoption = ARGV[17]
+local old_ref = ARGV[18]
+local pending_ms = tonumber(ARGV[19])
 
 local now = now_ms()
+local old_session = old_session_key and read_hash(old_session_key)
+local is_replacing = old_session and authenticate(old_session, old_user_key, old_token_hash, now)
+local is_adopted = is_replacing and adoption == 'adopt'
+local replaces = is_replacing and old_ref or ''
+
 local recorded = redis.call('GET', operation_key)
 if recorded then
   local recorded_fingerprint, recorded_nonce, result = string.match(recorded, '^(%S+) (%S+) (.*)$')
@@ -71,17 +82,19 @@ if recorded then
     return { 'mismatch' }
   end
   if recorded_nonce == nonce then
-    return { 'result', recorded_nonce, result, 0, {} }
+    return { 'result', recorded_nonce, result, 0, {}, replaces }
   end
   local recorded_id = string.match(result, '^created %S+ (%S+)')
   local entry = recorded_id and redis.call('HGET', user_key, 's:' .. recorded_id)
   local is_active = entry and tonumber(string.match(entry, '^%S+ %S+ (%S+) ')) > now
-  if recorded_id and not is_active then
+  -- The earlier sign-in failed if its session has ended, or if the visitor has gone on using the old one.
+  local is_outdated = is_adopted and not (is_active and string.match(result, ' (%S+)$') == old_session['m:version'])
+  if recorded_id and not is_active and not is_outdated then
     return { 'session_ended' }
   end
   -- A rejected adoption may succeed next time.
-  if recorded_id or result == 'too_many_sessions' then
-    return { 'result', recorded_nonce, result, 1, {} }
+  if (recorded_id and not is_outdated) or result == 'too_many_sessions' then
+    return { 'result', recorded_nonce, result, 1, {}, replaces }
   end
 end
 if now > expires_at_ms then
@@ -90,34 +103,31 @@ end
 
 local function record_result(result, until_ms)
   redis.call('SET', operation_key, fingerprint .. ' ' .. nonce .. ' ' .. result, 'PXAT', until_ms)
-  return { 'result', nonce, result, 0, {} }
+  return { 'result', nonce, result, 0, {}, replaces }
 end
 
--- The new session's fields by name. `replaced_field` is the field of the replaced session in its user's hash.
-local fields = {}
-local replaced_field = nil
-local is_adopted = false
-if old_session_key then
-  local old_session = read_hash(old_session_key)
-  if authenticate(old_session, old_user_key, old_token_hash, now) then
-    replaced_field, is_adopted = 's:' .. old_session['m:public'], adoption == 'adopt'
+-- The new session's fields by name.
+local fields = { ['m:replaces'] = is_replacing and old_ref or nil }
+if is_adopted then
+  if not old_session['m:guest'] and old_session['m:user'] ~= user_id then
+    return record_result('other_user', rejection_until_ms)
   end
-  if is_adopted then
-    if not old_session['m:guest'] and old_session['m:user'] ~= user_id then
-      return record_result('other_user', rejection_until_ms)
+  local cart = { 'cart' }
+  for name, value in pairs(old_session) do
+    if string.find(name, '^[cd]:') then
+      fields[name] = value
     end
-    for name, value in pairs(old_session) do
-      if string.find(name, '^[cd]:') then
-        fields[name] = value
-      end
-      -- `o:` holds the version in which an item was added. Rebase it, because the new session starts at version 1.
-      if string.find(name, '^o:') then
-        fields[name] = string.format('%.0f', value - old_session['m:version'])
-      end
+    if string.find(name, '^c:') then
+      cart[#cart + 1] = string.sub(name, 3) .. '=' .. value
+    end
+    -- `o:` holds the version in which an item was added. Rebase it, because the new session starts at version 1.
+    if string.find(name, '^o:') then
+      fields[name] = string.format('%.0f', value - old_session['m:version'])
     end
   end
+  fields['m:adopted'] = table.concat(cart, ' ')
 end
-for i = 18, #ARGV, 2 do
+for i = 20, #ARGV, 2 do
   fields[ARGV[i]] = ARGV[i + 1]
 end
 
@@ -145,18 +155,29 @@ if count['d:'] > fields_max then
   return record_result('too_many_fields', rejection_until_ms)
 end
 
-local user = redis.call('HGETALL', user_key)
-local epoch = '0'
+local user, flat_user = read_hash(user_key)
+local epoch = user.epoch or '0'
+local old_id = is_replacing and old_user_key == user_key and old_session['m:public']
+
+-- Whether a sign-in that may still be running has replaced this session.
+local function is_being_replaced(id)
+  local replaced_ms, successor = string.match(user['r:' .. id] or '', '^(%S+) %S+ %S+ (%S+)$')
+  return successor and user['s:' .. successor] and now < replaced_ms + pending_ms
+end
+
 local active = {}
 local obsolete = {}
-for i = 1, #user, 2 do
-  local seen_ms, until_ms = string.match(user[i + 1], '^%S+ (%S+) (%S+) ')
-  if user[i] == 'epoch' then
-    epoch = user[i + 1]
-  elseif user[i] == replaced_field or tonumber(until_ms) <= now then
-    obsolete[#obsolete + 1] = user[i]
-  else
-    active[#active + 1] = { field = user[i], seen_ms = tonumber(seen_ms) }
+for field, value in pairs(user) do
+  local kind, id = string.match(field, '^(.):(.*)$')
+  local seen_ms, until_ms = string.match(value, '^%S+ (%S+) (%S+) ')
+  if kind == 's' and tonumber(until_ms) <= now then
+    obsolete[#obsolete + 1] = field
+  elseif id and id ~= old_id and not is_being_replaced(id) then
+    if kind == 's' then
+      active[#active + 1] = { field = field, seen_ms = tonumber(seen_ms) }
+    else
+      obsolete[#obsolete + 1] = field
+    end
   end
 end
 
@@ -169,7 +190,7 @@ local result = 'created '
   .. public_id
   .. ' '
   .. table.concat(times, ' ')
-  .. (is_adopted and ' adopted' or '')
+  .. (is_adopted and ' adopted ' .. old_session['m:version'] or '')
 local session = {
   session_key,
   'm:public',
@@ -199,10 +220,13 @@ local session = {
   unpack(flat_fields),
 }
 local entry = { user_key, 's:' .. public_id, table.concat({ times[1], times[1], times[2], device }, ' ') }
+if old_id then
+  entry[4] = 'r:' .. old_id
+  entry[5] = table.concat({ times[1], times[1], '0', public_id }, ' ')
+end
 local reply = record_result(result, result_until_ms)
 for _, write in ipairs({ session, entry }) do
-  -- If Redis runs out of memory, it can reject a write mid-script. Nothing of the session then remains, and the
-  -- replaced one stays active.
+  -- If Redis runs out of memory, it can reject a write mid-script. Nothing of the session then remains.
   local stored = redis.pcall('HSET', unpack(write))
   if type(stored) == 'table' then
     redis.call('DEL', operation_key, session_key)
@@ -211,14 +235,14 @@ for _, write in ipairs({ session, entry }) do
 end
 redis.call('PEXPIREAT', session_key, times[2])
 -- GT treats a key without a TTL as never expiring, so it would not set one on a new key.
-if #user == 0 then
+if #flat_user == 0 then
   redis.call('PEXPIREAT', user_key, times[3])
 else
   redis.call('PEXPIREAT', user_key, times[3], 'GT')
 end
 
 table.sort(active, function(a, b)
-  return a.seen_ms < b.seen_ms
+  return a.seen_ms < b.seen_ms or (a.seen_ms == b.seen_ms and a.field < b.field)
 end)
 for i = 1, #active + 1 - sessions_max do
   obsolete[#obsolete + 1] = active[i].field
@@ -227,11 +251,5 @@ end
 -- Delete only after adding the new entry, because Redis deletes an empty hash, and its TTL with it.
 if #obsolete > 0 then
   redis.call('HDEL', user_key, unpack(obsolete))
-end
-if replaced_field then
-  redis.call('DEL', old_session_key)
-  if old_user_key ~= user_key then
-    redis.call('HDEL', old_user_key, replaced_field)
-  end
 end
 return reply

@@ -4,18 +4,27 @@
  * round trip reads them all:
  *
  *     s:<public id>   `<created> <last seen> <expires> <device as JSON>`     times in ms since 1970
+ *     r:<public id>   `<time> <time> 0 <public id of its successor>`           a sign-in has replaced this session
  *
- * The field is written when the session is created or touched. Without it the session has ended. The list leaves out
- * expired sessions; the next creation removes their fields.
+ * `s:` is written when the session is created or touched. Without it the session has ended. The list leaves out
+ * expired sessions; the next creation removes their fields. `r:` has the form of an expired session, so that scripts
+ * which only count or revoke can treat all fields alike.
  */
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import type { NoSession } from "../context.ts";
 import { fieldPairs } from "../record.ts";
+import { decodeSessionRef, type Replacement } from "../replaced.ts";
 import { withAuthentication } from "./authenticate.ts";
 import listSource from "./list.lua";
 import type { SessionExpiry } from "./touch.ts";
+
+/**
+ * For how long a replaced session that has not ended yet is left out of its user's list and limit. After that, the
+ * sign-in has probably failed, and the browser still has this session.
+ */
+export const REPLACEMENT_PENDING_MS = 60_000;
 
 export interface ListedSession {
   readonly publicId: string;
@@ -25,9 +34,11 @@ export interface ListedSession {
   /** Can lag by up to a tenth of the idle timeout, and at most by a day. */
   readonly lastSeenAtMs: number;
   readonly expiresAtMs: number;
+  /** The session that has replaced this one, if that sign-in is not complete. */
+  readonly successorId?: string;
 }
 
-export interface SessionsFound extends SessionExpiry {
+export interface SessionsFound extends SessionExpiry, Replacement {
   readonly kind: "sessions";
   readonly sessions: readonly ListedSession[];
   /** The id of the secret for the token's successor, or "" if the token is current. */
@@ -39,7 +50,8 @@ export const runList = defineScript<
   [tokenHash: string],
   SessionsFound | NoSession
 >(withAuthentication(listSource), (reply) => {
-  const [kind, now, kid, idleExpiresAt, absoluteExpiresAt, flat, idleTimeout] = list(reply);
+  const [kind, now, kid, idleExpiresAt, absoluteExpiresAt, flat, replaced, idleTimeout] =
+    list(reply);
   if (kind === "no_session") return { kind };
   if (kind !== "sessions") throw new MalformedReply();
   return {
@@ -50,14 +62,20 @@ export const runList = defineScript<
     absoluteExpiresAtMs: integer(absoluteExpiresAt),
     idleMs: nullable(idleTimeout, integer),
     kid: text(kid),
+    replaced: decodeSessionRef(replaced),
   };
 });
 
 /** Decodes the user's hash. */
 export function decodeListedSessions(flat: RedisReply | undefined): ListedSession[] {
-  return fieldPairs(flat)
+  const fields = new Map(fieldPairs(flat));
+  return [...fields]
     .filter(([name]) => name.startsWith("s:"))
-    .map(decodeListedSession);
+    .map(decodeListedSession)
+    .map((session) => {
+      const successorId = fields.get(`r:${session.publicId}`)?.split(" ").at(-1);
+      return successorId === undefined ? session : { ...session, successorId };
+    });
 }
 
 function decodeListedSession([name, value]: readonly [string, string]): ListedSession {

@@ -6,8 +6,8 @@
 -- KEYS[3]  optional: the same user in the linked tenant, see tenants.ts. Its fields are appended
 -- ARGV[1]  token hash
 --
--- Returns { 'sessions', now, kid, until, absolute, { field, value, ... } of the user, idle_ms if the caller's session
---   overrides it } or { 'no_session' }. read.lua describes `kid`.
+-- Returns { 'sessions', now, kid, until, absolute, { field, value, ... } of the user, replaces, idle_ms if the
+--   caller's session overrides it } or { 'no_session' }. read.lua describes `kid` and `replaces`.
 -- Retry: safe, read-only.
 --
 -- Needs from clock.lua: now_ms
@@ -19,8 +19,7 @@ local linked_user_key = KEYS[3]
 local token_hash = ARGV[1]
 
 local now = now_ms()
-local names = { 'm:token', 'm:until', 'm:epoch', 'p:' .. token_hash, 'm:absolute', 'm:public', 'm:idle' }
-local session = read_fields(session_key, names)
+local session = read_fields(session_key, token_hash, { 'm:absolute', 'm:idle' })
 local kid = not is_expired(session, now) and match_token(session, token_hash, now)
 if not kid then
   return { 'no_session' }
@@ -34,4 +33,5 @@ if linked_user_key then
     flat[#flat + 1] = part
   end
 end
-return { 'sessions', now, kid, session['m:until'], session['m:absolute'], flat, session['m:idle'] }
+local replaces = session['m:replaces'] or ''
+return { 'sessions', now, kid, session['m:until'], session['m:absolute'], flat, replaces, session['m:idle'] }

@@ -6,7 +6,8 @@
 -- ARGV[1]  token hash
 -- ARGV[2]  estimate_ms: the Worker's estimate of Redis's time, or 0
 --
--- Returns { 'session', now, kid, { field, value, ... }, idle_ms if the session overrides it } or { 'no_session' }.
+-- Returns { 'session', now, kid, { field, value, ... }, replaces, idle_ms if the session overrides it } or
+--   { 'no_session' }. `replaces` is `m:replaces`, or ''.
 --   `kid` is '' for the current token. For an older token it identifies the secret from which the successor is derived.
 -- Retry: safe, read-only.
 --
@@ -29,4 +30,4 @@ local kid = authenticate(session, user_key, token_hash, now)
 if not kid then
   return { 'no_session' }
 end
-return { 'session', now, kid, flat, session['m:idle'] }
+return { 'session', now, kid, flat, session['m:replaces'] or '', session['m:idle'] }

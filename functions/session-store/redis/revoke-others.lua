@@ -12,9 +12,10 @@
 -- ARGV[4]  expires_at_ms: deadline after which the call is rejected
 -- ARGV[5]  result_until_ms: when the stored result expires
 --
--- Returns { 'ended', count, is fresh, life_ms if fresh }; or, without any change, { 'no_session' } or
+-- Returns { 'ended', replaces, count, is fresh, life_ms if fresh }; or, without any change, { 'no_session' } or
 --   { 'expired', now }. `is fresh` is 1 if the caller's token had already been rotated; the fresh token then replaces
---   it and its successor. Older tokens of the caller's session are revoked either way. update.lua describes life_ms.
+--   it and its successor. Older tokens of the caller's session are revoked either way. update.lua describes life_ms,
+--   and read.lua `replaces`.
 -- Retry: returns the stored result and does not revoke sessions created since.
 --
 -- Needs from clock.lua: now_ms
@@ -32,7 +33,7 @@ local result_until_ms = ARGV[5]
 
 local recorded = redis.call('GET', operation_key)
 if recorded then
-  local reply = { 'ended' }
+  local reply = { 'ended', '' }
   for part in string.gmatch(recorded, '%S+') do
     reply[#reply + 1] = part
   end
@@ -111,4 +112,4 @@ if #linked > 0 then
   redis.pcall('HINCRBY', linked_user_key, 'epoch', 1)
   redis.call('HDEL', linked_user_key, unpack(linked))
 end
-return { 'ended', tostring(revoked), is_fresh and '1' or '0', life_ms }
+return { 'ended', session['m:replaces'] or '', tostring(revoked), is_fresh and '1' or '0', life_ms }

@@ -2,11 +2,12 @@ import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { expired, integer, list, nullable } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import type { NoSession } from "../context.ts";
+import { decodeSessionRef, type Replacement } from "../replaced.ts";
 import { withAuthentication } from "./authenticate.ts";
 import endSource from "./revoke.lua";
 import endOthersSource from "./revoke-others.lua";
 
-export interface EndOthersReply {
+export interface EndOthersReply extends Replacement {
   readonly kind: "ended";
   readonly ended: number;
   /** How long the browser must retain the new cookie if the session has switched to the fresh token, otherwise null. */
@@ -24,10 +25,15 @@ export const runEndOthers = defineScript<
   ],
   EndOthersReply | NoSession | Expired
 >(withAuthentication(endOthersSource), (reply) => {
-  const [kind, endedCount, , lifeMs] = list(reply);
+  const [kind, replaced, endedCount, , lifeMs] = list(reply);
   switch (kind) {
     case "ended":
-      return { kind, ended: integer(endedCount), freshLifeMs: nullable(lifeMs, integer) };
+      return {
+        kind,
+        replaced: decodeSessionRef(replaced),
+        ended: integer(endedCount),
+        freshLifeMs: nullable(lifeMs, integer),
+      };
     case "no_session":
       return { kind };
     default:
@@ -35,7 +41,7 @@ export const runEndOthers = defineScript<
   }
 });
 
-export interface EndReply {
+export interface EndReply extends Replacement {
   readonly kind: "ended" | "left_behind" | "no_session";
 }
 
@@ -44,12 +50,12 @@ export const runEnd = defineScript<
   [tokenHash: string, publicId: string, expiresAtMs: number],
   EndReply | Expired
 >(withAuthentication(endSource), (reply) => {
-  const [kind] = list(reply);
+  const [kind, replaced] = list(reply);
   switch (kind) {
     case "ended":
     case "left_behind":
     case "no_session":
-      return { kind };
+      return { kind, replaced: decodeSessionRef(replaced) };
     default:
       return expired(reply);
   }

@@ -9,9 +9,9 @@
 -- ARGV[2]     public id of the session to revoke
 -- ARGV[3]     expires_at_ms: deadline after which the call is rejected
 --
--- Returns { 'ended' }, even if the user has no such session; or, without any change, { 'no_session' },
+-- Returns { 'ended', replaces }, even if the user has no such session; or, without any change, { 'no_session' },
 --   { 'left_behind' } or { 'expired', now }. `left_behind` means that the caller's session is active but the token is
---   no longer valid for it.
+--   no longer valid for it. read.lua describes `replaces`.
 -- Retry: revokes nothing else. If the caller revoked their own session, it returns `no_session`.
 --
 -- Needs from clock.lua: now_ms
@@ -27,7 +27,7 @@ local target_id = ARGV[2]
 local expires_at_ms = tonumber(ARGV[3])
 
 local now = now_ms()
-local session = read_fields(session_key, { 'm:token', 'm:until', 'm:epoch', 'p:' .. token_hash, 'm:public' })
+local session = read_fields(session_key, token_hash, {})
 if is_expired(session, now) then
   return { 'no_session' }
 end
@@ -48,4 +48,4 @@ if target_entry then
 elseif linked_user_key and redis.call('HDEL', linked_user_key, 's:' .. target_id) == 1 then
   redis.call('DEL', linked_target_key)
 end
-return { 'ended' }
+return { 'ended', session['m:replaces'] or '' }

@@ -10,9 +10,9 @@
 -- ARGV[5]  grace_ms; 0 revokes this token and all earlier ones immediately
 -- ARGV[6]  predecessors_max: maximum number of older tokens in their grace period
 --
--- Returns { 'rotated', kid, created, until, absolute, now, idle_ms if the session overrides it }; or, without any
---   change, { 'no_session' } or { 'expired', now }. A token has only one successor, so if it was already rotated, `kid`
---   is that of the stored successor.
+-- Returns { 'rotated', kid, created, until, absolute, now, replaces, idle_ms if the session overrides it }; or,
+--   without any change, { 'no_session' } or { 'expired', now }. A token has only one successor, so if it was already
+--   rotated, `kid` is that of the stored successor. read.lua describes `replaces`.
 -- Retry: finds the successor and returns it; a random successor is found as the current token. A late duplicate finds a
 --   different current token, or has expired.
 --
@@ -39,7 +39,8 @@ if not kid then
 end
 
 local function rotated(stored_kid)
-  return { 'rotated', stored_kid, session['m:created'], until_ms, session['m:absolute'], now, session['m:idle'] }
+  local created_ms, absolute_ms, replaces = session['m:created'], session['m:absolute'], session['m:replaces'] or ''
+  return { 'rotated', stored_kid, created_ms, until_ms, absolute_ms, now, replaces, session['m:idle'] }
 end
 
 if current_hash ~= token_hash and not is_login then

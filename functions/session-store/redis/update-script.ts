@@ -19,6 +19,7 @@ import {
 import type { SessionCookie } from "../cookie.ts";
 import { FIELDS_MAX, QUANTITY_MAX, SESSION_BYTES_MAX, SKUS_MAX } from "../lifetime-policy.ts";
 import { type CartLine, decodeCart } from "../record.ts";
+import { decodeSessionRef, type Replacement } from "../replaced.ts";
 import { tokenHash } from "../tokens.ts";
 import { withAuthentication } from "./authenticate.ts";
 import updateSource from "./update.lua";
@@ -45,11 +46,12 @@ export interface UpdateRequest {
 }
 
 export type UpdateReply =
-  | (SuccessorTokenInfo & {
-      readonly kind: "result";
-      readonly result: UpdateResult;
-      readonly isReplay: boolean;
-    })
+  | (SuccessorTokenInfo &
+      Replacement & {
+        readonly kind: "result";
+        readonly result: UpdateResult;
+        readonly isReplay: boolean;
+      })
   | { readonly kind: "mismatch" }
   | NoSession
   | Expired;
@@ -105,7 +107,7 @@ const runUpdate = defineScript<
   ],
   UpdateReply
 >(withAuthentication(updateSource), (reply) => {
-  const [kind, storedResult, isReplay, kid, lifeMs] = list(reply);
+  const [kind, storedResult, isReplay, kid, replaced, lifeMs] = list(reply);
   switch (kind) {
     case "result":
       return {
@@ -113,6 +115,7 @@ const runUpdate = defineScript<
         result: parseResult(text(storedResult)),
         isReplay: integer(isReplay) === 1,
         kid: text(kid),
+        replaced: decodeSessionRef(replaced),
         lifeMs: nullable(lifeMs, integer) ?? 0,
       };
     case "mismatch":

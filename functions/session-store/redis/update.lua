@@ -19,10 +19,10 @@
 -- ARGV[13]    'cart' if the result must include the cart, or ''
 -- ARGV[14..]  per change: set | unset | add, name, value
 --
--- Returns { 'result', text, replayed, kid, life_ms }. The text is `done <version> <sku>=<quantity>=<added in> ...`,
---   `version <version> <expected>`, `too_large`, `too_many_fields`, `cart_full` or `quantity_range`. read.lua describes
---   `kid`. life_ms, the time from creation to the absolute timeout, is only returned with a non-empty kid. Without any
---   change, it returns { 'no_session' }, { 'mismatch' } or { 'expired', now }.
+-- Returns { 'result', text, replayed, kid, replaces, life_ms }. The text is `done <version> <sku>=<quantity>=<added
+--   in> ...`, `version <version> <expected>`, `too_large`, `too_many_fields`, `cart_full` or `quantity_range`. read.lua
+--   describes `kid` and `replaces`. life_ms, the time from creation to the absolute timeout, is only returned with a
+--   non-empty kid. Without any change, it returns { 'no_session' }, { 'mismatch' } or { 'expired', now }.
 -- Retry: returns the stored result. A different request with the same idempotency key gets that result only while the
 --   session is active, and not if the first request was rejected for a different expected version.
 --
@@ -53,41 +53,29 @@ local FIRST_CHANGE = 14
 local recorded = #ARGV >= FIRST_CHANGE and redis.call('GET', operation_key)
 local recorded_fingerprint, recorded_nonce, result = string.match(recorded or '', '^(%S+) (%S+) (.*)$')
 if recorded and recorded_nonce == nonce then
-  return { 'result', result, 0, '' }
+  return { 'result', result, 0, '', '' }
 end
 
 -- With 'cart' the whole session is read, otherwise only its metadata and the fields to change.
-local names = {
-  'm:token',
-  'm:until',
-  'm:epoch',
-  'p:' .. token_hash,
-  'm:version',
-  'm:bytes',
-  'm:fields',
-  'm:skus',
-  'm:absolute',
-  'm:public',
-  'm:created',
-  'm:idle',
-}
+local names = { 'm:version', 'm:bytes', 'm:fields', 'm:skus', 'm:absolute', 'm:created', 'm:idle' }
 for i = FIRST_CHANGE, #ARGV, 3 do
   names[#names + 1] = ARGV[i + 1]
 end
-local session = include == 'cart' and read_hash(session_key) or read_fields(session_key, names)
+local session = include == 'cart' and read_hash(session_key) or read_fields(session_key, token_hash, names)
 local now = now_ms()
 local kid, user_entry = authenticate(session, user_key, token_hash, now)
 if not kid then
   return { 'no_session' }
 end
 
+local replaces = session['m:replaces'] or ''
 local life_ms = kid ~= '' and session['m:absolute'] - session['m:created'] or nil
 if recorded and recorded_fingerprint ~= fingerprint then
   return { 'mismatch' }
 end
 local recorded_expectation = string.match(result or '', '^version %S+ (%S+)$')
 if recorded and (not recorded_expectation or recorded_expectation == expected_version) then
-  return { 'result', result, 1, kid, life_ms }
+  return { 'result', result, 1, kid, replaces, life_ms }
 end
 if now > expires_at_ms then
   return { 'expired', now }
@@ -97,7 +85,7 @@ local function finish(text, until_ms)
   if #ARGV >= FIRST_CHANGE then
     redis.call('SET', operation_key, fingerprint .. ' ' .. nonce .. ' ' .. text, 'PXAT', until_ms)
   end
-  return { 'result', text, 0, kid, life_ms }
+  return { 'result', text, 0, kid, replaces, life_ms }
 end
 
 if expected_version ~= '' and expected_version ~= session['m:version'] then

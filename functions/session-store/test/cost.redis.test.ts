@@ -116,12 +116,15 @@ describe("one round trip is enough for", () => {
     expect(await trips(() => fixture.settled())).toBe(1);
   });
 
-  it("a sign-in that adopts the cart of a guest", async ({ expect }) => {
+  it("a sign-in that adopts the cart of a guest, and one more after the response", async ({
+    expect,
+  }) => {
     const { signIn } = calls();
     await signIn({ adopts: await signIn({ isGuest: true }) });
+    await fixture.settled();
     const guest = await signIn({ isGuest: true });
     expect(await trips(() => signIn({ adopts: guest }))).toBe(1);
-    expect(await fixture.settled()).toBe(0);
+    expect(await trips(() => fixture.settled())).toBe(1);
   });
 
   it("a call with a cookie that has been rotated", async ({ expect }) => {
@@ -168,10 +171,11 @@ describe("the commands that Redis runs", () => {
     const shopper = await calls().signIn({ isGuest: true });
     await calls().update(shopper, cart);
     spent["last one taken from the cart"] = await commands(() => calls().update(shopper, minus));
+    await fixture.settled();
     spent["creation that adopts a guest's"] = await commands(() =>
       calls().signIn({ adopts: shopper }),
     );
-    await fixture.settled();
+    spent["end of the replaced session"] = await commands(() => fixture.settled());
     await calls().read(await idleSession());
     spent["touch after a read"] = await commands(() => fixture.settled());
     expect(spent).toEqual({
@@ -189,7 +193,8 @@ describe("the commands that Redis runs", () => {
       "end of one by the backend": 3,
       "end of all by the backend": 7,
       "last one taken from the cart": 10,
-      "creation that adopts a guest's": 13,
+      "creation that adopts a guest's": 11,
+      "end of the replaced session": 6,
       "touch after a read": 7,
     });
   });

@@ -62,7 +62,7 @@ describe("a sign-in of a guest", () => {
     expect(await read(next)).toMatchObject({ session: { cart: [["pen", 1]] } });
     expect(await add(old, "c:cup")).toEqual({ kind: "no_session" });
     const other = await guest();
-    tap.beforeNext(() => signIn({ adopts: other }));
+    tap.beforeNext(async () => read(await signIn({ adopts: other })));
     expect(await add(other, "c:cup")).toEqual({ kind: "no_session" });
   });
 
@@ -70,6 +70,7 @@ describe("a sign-in of a guest", () => {
     const old = await guest();
     const rotated = nextCookie(await rotate(old));
     expect(await create({ adopts: old })).toMatchObject({ isAdopted: true });
+    await fixture.settled();
     expect(await isValid(rotated)).toBe(false);
   });
 
@@ -128,13 +129,13 @@ describe("a second sign-in of the same user", () => {
     const second = await signIn({ userId, adopts: first });
     expect(await read(second)).toMatchObject({ session: { data: [["a", "1"]] } });
     expect(await list(second)).toMatchObject({ devices: { length: SESSIONS_MAX } });
-    expect(await fixture.settled()).toBe(0);
   });
 
   it("ends with all others, as every session does", async ({ expect }) => {
     const userId = newUser();
     const mine = await signIn({ userId });
     const next = await signIn({ userId, adopts: await signIn({ userId }) });
+    await fixture.settled();
     expect(await endOthers(mine)).toMatchObject({ ended: 1 });
     expect(await isValid(next)).toBe(false);
   });
@@ -151,6 +152,7 @@ describe("a retried sign-in of a guest", () => {
     expect(new Set(answers.map(nextCookie)).size).toBe(1);
     expect(answers.filter((answer) => "isReplay" in answer && answer.isReplay)).toHaveLength(3);
     expect(await calls.listOfUser(userId)).toHaveLength(1);
+    await fixture.settled();
     // Another user who signs in with the old cookie adopts nothing.
     expect(await create({ adopts: old })).toMatchObject({ isAdopted: false, isReplay: false });
   });

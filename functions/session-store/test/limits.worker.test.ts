@@ -80,9 +80,9 @@ describe("the limits of a session", () => {
     expect(await create({ userId, device: "" })).toMatchObject({ code: "bad_body" });
     expect(await create({ userId, device: "a\u0007" })).toMatchObject({ code: "bad_body" });
     expect(await create({ userId, device: "\ud800" })).toMatchObject({ code: "bad_body" });
-    expect(await create({ userId, device: "📱".repeat(129) })).toMatchObject({ code: "bad_body" });
-    expect(await create({ userId, device: "📱".repeat(128) })).toMatchObject({
-      publicId: expect.any(String),
+    await browser.signIn(newUser(), { device: `a${"📱".repeat(200)}` });
+    expect((await browser.call("GET", "/sessions")).body).toMatchObject({
+      sessions: [{ device: `a${"📱".repeat(127)}` }],
     });
   });
 });

@@ -72,7 +72,10 @@ export function ownApp(redis: TestAddress, bindings: object = {}) {
       headers: hasFaults(redis) ? headers : withLongDeadline(headers),
       body: body === undefined ? null : JSON.stringify(body),
     };
-    const reply = await app.request(ORIGIN + path, init, env);
+    const background: Promise<unknown>[] = [];
+    const ctx = { waitUntil: (work: Promise<unknown>) => background.push(work) };
+    const reply = await app.request(ORIGIN + path, init, env, ctx as never);
+    await Promise.all(background);
     const reported = await reply.text();
     return {
       status: reply.status,

@@ -91,7 +91,7 @@ describe("a late duplicate", () => {
     const cookie = await signIn();
     await set(cookie, { a: 1 });
     await set(cookie, { a: 2 });
-    expect(await tap.again(1)).toEqual(["result", "done 2", 0, ""]);
+    expect(await tap.again(1)).toEqual(["result", "done 2", 0, "", ""]);
     expect(await dataOf(cookie)).toEqual({ a: "2" });
     const add = { changes: [{ kind: "add", name: "c:pen", value: 1 }] } as const;
     await update(cookie, add);
@@ -104,7 +104,7 @@ describe("a late duplicate", () => {
     const options = { changes: [{ kind: "set", name: "d:a", value: "1" }], version: "2" } as const;
     expect(await update(cookie, options)).toMatchObject({ kind: "version" });
     await set(cookie, { b: 1 });
-    expect(await tap.again(1)).toEqual(["result", "version 1 2", 0, ""]);
+    expect(await tap.again(1)).toEqual(["result", "version 1 2", 0, "", ""]);
     expect(await dataOf(cookie)).toEqual({ b: "1" });
   });
 
@@ -147,7 +147,7 @@ describe("a late duplicate", () => {
     await signIn({ userId });
     expect(await endOthers(mine)).toMatchObject({ ended: 1 });
     const since = await signIn({ userId });
-    expect(await tap.again(1)).toEqual(["ended", "1", "0"]);
+    expect(await tap.again(1)).toEqual(["ended", "", "1", "0"]);
     expect(await isValid(since)).toBe(true);
   });
 });

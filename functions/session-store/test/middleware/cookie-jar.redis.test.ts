@@ -70,7 +70,7 @@ describe.for(DOORS)("a browser behind $door", (paths) => {
       const first = jar.get(OWN);
       expect(await isValid(first)).toBe(true);
       await signIn(WWW, { userId: "ann" });
-      expect([await isValid(first), await userAt(WWW)]).toEqual([false, "ann"]);
+      expect([await userAt(WWW), await isValid(first)]).toEqual(["ann", false]);
     },
   );
 

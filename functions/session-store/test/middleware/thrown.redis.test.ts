@@ -87,7 +87,7 @@ it("a sign-in is undone if onNoSession throws", async ({ expect }) => {
   );
   expect(await openShop(inject("redis")).post(app)).toMatchObject({
     status: 500,
-    cookies: ["__Host-sid="],
+    cookies: [],
   });
 });
 

@@ -1,0 +1,136 @@
+/** A sign-in that fails leaves the visitor as she was, and one that succeeds ends her previous session. */
+import { Hono } from "hono";
+import { HTTPException } from "hono/http-exception";
+import { describe, inject, it } from "vitest";
+import { DOORS, type Handler, openShop, optional, route } from "./doors.ts";
+
+const OPTIONS = { guests: true };
+const cartOf: Handler = ({ session }) => Response.json(session?.cart.items ?? null);
+const addPen: Handler = async ({ session }) => Response.json(await session?.cart.add("pen"));
+
+async function guestWithPen() {
+  const shop = openShop(inject("redis"));
+  const guest = await shop.signedIn({ userId: "visitor", guest: true });
+  await shop.post(new Hono().use(optional(OPTIONS)).all(route(addPen)) as never, guest);
+  return { ...shop, guest };
+}
+
+describe.for(Object.entries(DOORS))("a sign-in behind %s", ([, door]) => {
+  const signIn = (then: Handler, adopt = true) =>
+    door(OPTIONS, async (visitor) => {
+      await visitor.signInOrThrow({ userId: "ann", adopt });
+      return await then(visitor);
+    });
+  const fail = () => Promise.reject(new Error("The audit log is down"));
+
+  it.for([true, false])(
+    "that fails leaves her the cookie and the cart (adopt: %s)",
+    async (adopt, { expect }) => {
+      const { post, guest } = await guestWithPen();
+      const failed = await post(signIn(fail, adopt), guest);
+      expect(failed.status).toBe(500);
+      expect([guest, undefined]).toContain(failed.cookies.at(-1));
+      expect((await post(door(OPTIONS, addPen), guest)).text).toBe('{"pen":2}');
+      expect((await post(signIn(cartOf), guest)).text).toBe('{"pen":2}');
+    },
+  );
+
+  it("that fails after a rotation and a second sign-in leaves no other session", async ({
+    expect,
+  }) => {
+    const { post, guest, isOpen } = await guestWithPen();
+    const created: string[] = [];
+    const twice = door(OPTIONS, async (visitor) => {
+      for (const userId of ["ann", "bob"])
+        created.push(`__Host-sid=${(await visitor.signInOrThrow({ userId })).cookie}`);
+      await visitor.session?.rotateOrThrow();
+      return await fail();
+    });
+    expect([guest, undefined]).toContain((await post(twice, guest)).cookies.at(-1));
+    expect(await Promise.all([...created, guest].map(isOpen))).toEqual([false, false, true]);
+  });
+
+  it("that succeeds ends the previous session, although the new one is never used", async ({
+    expect,
+  }) => {
+    const { post, guest, isOpen } = await guestWithPen();
+    expect((await post(signIn(cartOf), guest)).text).toBe('{"pen":1}');
+    await expect.poll(() => isOpen(guest)).toBe(false);
+  });
+
+  it("that is followed by a sign-out ends both sessions", async ({ expect }) => {
+    const { post, guest, isOpen } = await guestWithPen();
+    const signOut: Handler = async ({ session }) => {
+      await session?.endOrThrow();
+      return await fail();
+    };
+    await post(signIn(signOut), guest);
+    expect(await isOpen(guest)).toBe(false);
+  });
+});
+
+describe("an error that onError turns into a response", () => {
+  const respondWith = async (status: number, handler: Handler) => {
+    const { env, signedIn, post } = openShop(inject("redis"));
+    const Cookie = await signedIn({ userId: "ann" });
+    const app = new Hono()
+      .use(optional())
+      .all(route(handler))
+      .onError((error) =>
+        error.cause instanceof Response && error.message === ""
+          ? error.cause
+          : new Response(null, { status }),
+      );
+    const headers = { Cookie, Origin: "https://shop.test" };
+    const response = await app.request("https://shop.test", { method: "POST", headers }, env);
+    const next = response.headers.getSetCookie()[0]?.split(";")[0] ?? Cookie;
+    const show: Handler = ({ session }) => Response.json([session?.userId, session?.get("n") ?? 0]);
+    return JSON.parse(
+      (await post(new Hono().use(optional()).all(route(show)) as never, next)).text,
+    );
+  };
+  const redirect = () => new Response(null, { status: 303, headers: { Location: "/" } });
+
+  it.for([
+    [200, 1],
+    [303, 1],
+    [422, 1],
+    [500, 0],
+  ] as const)("with the status %i saves %i changes", async ([status, saved], { expect }) => {
+    const guess: Handler = ({ session }) => {
+      session?.set("n", 1);
+      throw new Error("Wrong code");
+    };
+    expect(await respondWith(status, guess)).toEqual(["ann", saved]);
+  });
+
+  const signInAndThrow =
+    (error: unknown): Handler =>
+    async (visitor) => {
+      await visitor.signInOrThrow({ userId: "bob" });
+      visitor.session?.set("n", 1);
+      throw error;
+    };
+
+  it.for([200, 303, 422])(
+    "with the status %i still undoes a sign-in",
+    async (status, { expect }) => {
+      const error = new Error("The mail server said no", {
+        cause: new Response(null, { status: 404 }),
+      });
+      expect(await respondWith(status, signInAndThrow(error))).toEqual(["ann", 0]);
+    },
+  );
+
+  it("keeps a sign-in if it is a deliberate redirect", async ({ expect }) => {
+    const thrown = new HTTPException(303, { res: redirect() });
+    expect(await respondWith(303, signInAndThrow(thrown))).toEqual(["bob", 1]);
+  });
+
+  it("keeps a sign-in if it is the wrapper in which Hono 5 passes a thrown Response", async ({
+    expect,
+  }) => {
+    const thrown = process.env["HONO"] === "4" ? new Error("", { cause: redirect() }) : redirect();
+    expect(await respondWith(500, signInAndThrow(thrown))).toEqual(["bob", 1]);
+  });
+});
