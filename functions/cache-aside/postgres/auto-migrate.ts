@@ -32,8 +32,11 @@ const ATTEMPTS_MAX = 50;
 /** How often a statement is sent in the hope of a connection that can see the table. */
 const CONNECTION_ATTEMPTS_MAX = 4;
 
-/** The current write function, and those of the tables from before formats 22 and 14. */
-const WRITE_FUNCTIONS = ["items_write_v5(", "items_write_v4(", "items_write_v3("] as const;
+/** Each write function, followed by its versions in the tables of earlier formats. */
+const WRITE_FUNCTIONS = [
+  ["items_write_v5(", "items_write_v4(", "items_write_v3("],
+  ["items_write_many_v2(", "items_write_many_v1("],
+] as const;
 
 /** After a failed migration, writes go straight to the function of the unmigrated tables for this long. */
 export const WRITE_FALLBACK_MS = 60_000;
@@ -61,9 +64,8 @@ export interface MigrationState {
   /** Whether a migration is running or has failed. Expires after `MIGRATION_BACKOFF_MS`. */
   readonly progress: BoundedCache<"running" | "failed">;
   isUnprefixed: boolean;
-  /** Until `writeFallbackUntilMs`, the index in `WRITE_FUNCTIONS` at which writes start. */
-  writeFallback: number;
-  writeFallbackUntilMs: number;
+  /** For each entry of `WRITE_FUNCTIONS`, the index of the version at which writes start until `untilMs`. */
+  readonly fallbacks: Map<readonly string[], { readonly index: number; readonly untilMs: number }>;
   /** Whether a statement has succeeded since the last check for a lost table. */
   hasSeenTable: boolean;
 }
@@ -72,8 +74,7 @@ export function createMigrationState(): MigrationState {
   return {
     progress: boundedCache({ entriesMax: 1, ttlMs: MIGRATION_BACKOFF_MS }),
     isUnprefixed: false,
-    writeFallback: 0,
-    writeFallbackUntilMs: 0,
+    fallbacks: new Map(),
     hasSeenTable: false,
   };
 }
@@ -124,11 +125,12 @@ export function withAutoMigration(
   };
   return {
     async query(text, parameters, options) {
-      const isWrite = text.includes(WRITE_FUNCTIONS[0]);
-      let fallback = isWrite && clock() < state.writeFallbackUntilMs ? state.writeFallback : 0;
+      const versions = WRITE_FUNCTIONS.find(([current]) => text.includes(current));
+      const known = versions && state.fallbacks.get(versions);
+      let fallback = known && clock() < known.untilMs ? known.index : 0;
       for (let attempt = 1; ; attempt += 1) {
         try {
-          const statement = text.replace(WRITE_FUNCTIONS[0], WRITE_FUNCTIONS[fallback] ?? "");
+          const statement = versions ? text.replace(versions[0], versions[fallback] ?? "") : text;
           const rows = await queryWithFallback(statement, parameters, options);
           state.hasSeenTable = true;
           return rows;
@@ -140,10 +142,10 @@ export function withAutoMigration(
           continue;
         }
         const isFailed = progress.get(PROGRESS_KEY, clock()) === "failed";
-        const canFallBack = isFailed && isWrite && fallback + 1 < WRITE_FUNCTIONS.length;
+        const canFallBack = isFailed && fallback + 1 < (versions?.length ?? 0);
         fallback = canFallBack ? fallback + 1 : 0;
-        state.writeFallback = fallback;
-        state.writeFallbackUntilMs = canFallBack ? clock() + WRITE_FALLBACK_MS : 0;
+        if (versions)
+          state.fallbacks.set(versions, { index: fallback, untilMs: clock() + WRITE_FALLBACK_MS });
         if ((isFailed && !canFallBack) || attempt === ATTEMPTS_MAX) throw schemaMissingError();
         if (canFallBack) continue;
         if (progress.get(PROGRESS_KEY, clock()) === undefined) await migrate();

@@ -261,7 +261,7 @@ BEGIN
 
   -- Writes many items with distinct ids, each as edge_kv_items_write_v5 would. Returns a row for each. If its write
   -- raised an error that concerns this item alone, the row has only `error_code`, and the other writes are unaffected.
-  CREATE OR REPLACE FUNCTION edge_kv_items_write_many_v1(
+  CREATE OR REPLACE FUNCTION edge_kv_items_write_many_v2(
     p_instance text, p_tenant text, p_ids text[], p_values json[], p_op text, p_body text, p_nonce text,
     p_expires_at_ms bigint, p_if_absent boolean
   ) RETURNS TABLE (
@@ -271,6 +271,7 @@ BEGIN
     ahead_max_ms CONSTANT bigint := 14000;
     version_min  CONSTANT bigint := extract(epoch FROM clock_timestamp()) * 1000000;
     new_ids      text[];
+    new_rows     tid[];
     item         record;
   BEGIN
     -- An item without a row has no earlier writes to check, so all of these are inserted at once. Rows are locked in
@@ -281,22 +282,23 @@ BEGIN
           SELECT p_instance, p_tenant, w.id, w.value, greatest(nextval('edge_kv_items_version'), version_min),
               clock_timestamp()
             FROM unnest(p_ids, p_values) w (id, value) ORDER BY w.id
-          ON CONFLICT DO NOTHING RETURNING id, version
+          ON CONFLICT DO NOTHING RETURNING ctid, id, version
       ), queued AS (
         INSERT INTO edge_kv_items_outbox (instance, tenant, id, version, queued_at)
           SELECT p_instance, p_tenant, id, version, clock_timestamp() FROM inserted
           ON CONFLICT (instance, tenant, id) DO UPDATE SET version = EXCLUDED.version
       )
-      SELECT coalesce(array_agg(id), '{}') INTO new_ids FROM inserted;
+      SELECT coalesce(array_agg(id), '{}'), coalesce(array_agg(ctid), '{}') INTO new_ids, new_rows FROM inserted;
       now_ms := floor(extract(epoch FROM clock_timestamp()) * 1000);
       IF p_expires_at_ms <= now_ms OR p_expires_at_ms > now_ms + ahead_max_ms THEN
         RAISE EXCEPTION 'the write has expired';
       END IF;
-      -- A trigger replaces the inserted versions, so they are known only now.
+      -- A trigger replaces the inserted versions, so they are known only now. The rows are found by their addresses,
+      -- because up to Postgres 16, a list of ids can become a filter on all rows of the tenant.
       RETURN QUERY UPDATE edge_kv_items i
         SET ops = jsonb_build_object(p_op, jsonb_build_object(
           'u', p_expires_at_ms, 'b', p_body, 'n', p_nonce, 'k', 'written', 'v', i.version, 'c', true))
-        WHERE i.instance = p_instance AND i.tenant = p_tenant AND i.id = ANY (new_ids)
+        WHERE i.ctid = ANY (new_rows) AND i.id = ANY (new_ids)
         RETURNING i.id, 'written'::text, i.version, true, false, now_ms, NULL::text;
     EXCEPTION WHEN OTHERS THEN
       -- The inserts are undone, and the loop finds out which item the error belongs to.
@@ -324,16 +326,9 @@ BEGIN
   END
   $write_many$;
 
-  -- Tables from before format 22 come with this function. Its own body would store a version below the item's last one,
-  -- and the outbox would then drop a pending invalidation. Dropping it would make its callers create that body again.
-  CREATE OR REPLACE FUNCTION edge_kv_items_write_v4(
-    p_instance text, p_tenant text, p_id text, p_value json, p_op text, p_body text, p_nonce text,
-    p_expires_at_ms bigint, p_only_if text, p_only_version text,
-    OUT kind text, OUT at_version bigint, OUT created boolean, OUT replayed boolean, OUT now_ms bigint
-  ) LANGUAGE sql AS 'SELECT * FROM edge_kv_items_write_v5($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)';
-
-  -- Tables from before format 14 come with this function. It ignores `rejections`, so it must not outlive the migration.
-  DROP FUNCTION IF EXISTS edge_kv_items_write_v3;
+  -- Tables from before formats 22 and 14 come with these functions, which must not outlive the migration. The first would
+  -- store a version below the item's last one, and the second ignores `rejections`.
+  DROP FUNCTION IF EXISTS edge_kv_items_write_v4, edge_kv_items_write_v3;
   $tables$, 'edge_kv_', name_prefix);
 
   -- Neon's Data API can grant its two roles every table. The policy compares names, because those roles may not exist

@@ -1,6 +1,6 @@
 /**
  * @module
- * Writes many items of one tenant with one statement (`edge_kv_items_write_many_v1` in `schema.sql`).
+ * Writes many items of one tenant with one statement (`edge_kv_items_write_many_v2` in `schema.sql`).
  */
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { PostgresPort, PostgresRow } from "../../../shared/postgres/port.ts";
@@ -25,7 +25,7 @@ export type RowResult =
   ItemWriteResult | { readonly kind: "failed"; readonly error: UpstreamError };
 
 const WRITE_MANY_SQL = `SELECT item_id, kind, at_version, created, replayed, now_ms, error_code
-FROM edge_kv_items_write_many_v1($1, $2, $3::text[], $4::text[]::json[], $5, $6, $7, $8, $9)`;
+FROM edge_kv_items_write_many_v2($1, $2, $3::text[], $4::text[]::json[], $5, $6, $7, $8, $9)`;
 
 const probeManySql = () =>
   `SELECT item_id, probe.* FROM unnest($3::text[]) item_id, LATERAL (${probeSql("item_id")}) probe`;

@@ -252,13 +252,14 @@ describe("the database of 0.16.0", () => {
     await writeInSql("old", { using: "v4" });
   });
 
-  it("keeps its records, and the versions of both releases keep rising", async () => {
+  it("keeps its records, and its versions keep rising", async () => {
     const { write } = startIsolate();
     expect(await write("old1")).toMatchObject({ version: "1", isReplayed: true });
     expect(await write("a", { kind: "version", version: "1" })).toMatchObject({ kind: "written" });
-    const before = await version();
-    await writeInSql("older", { using: "v4" });
-    expect(await version()).toBeGreaterThan(before);
+    expect(await version()).toBeGreaterThan(1e15);
+    await expect(writeInSql("older", { using: "v4" })).rejects.toMatchObject({
+      storeCode: "42883",
+    });
   });
 
   it("serves a role that does not own it, before and after the owner migrates it", async () => {

@@ -30,7 +30,7 @@ const versionOf = async (item: ItemRef) =>
 const FORMAT_1 = `DO $do$ BEGIN
   DROP TRIGGER edge_kv_items_changed ON edge_kv_items;
   DROP TRIGGER edge_kv_items_inserted ON edge_kv_items;
-  DROP FUNCTION edge_kv_items_new_version, edge_kv_items_write_v4, edge_kv_items_write_v5;
+  DROP FUNCTION edge_kv_items_new_version, edge_kv_items_write_v5;
   ALTER TABLE edge_kv_items DROP COLUMN rejections;
 END $do$`;
 

@@ -1,9 +1,11 @@
-import { beforeEach, expect, it } from "vitest";
+import { beforeEach, expect, it, onTestFinished } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { directPostgres } from "../../../../local/testing/stores/direct-stores.ts";
 import { useStarted } from "../../../../local/testing/stores/use-test-stores.ts";
 import { sleep } from "../../../../shared/kernel/time.ts";
 import { createMigrationState, withAutoMigration } from "../../postgres/auto-migrate.ts";
 import { TOO_MANY_OPS, UNEXPIRED_WRITES_MAX } from "../../postgres/items.ts";
+import schema from "../../postgres/schema.sql";
 import { writeItems } from "../../postgres/write-many.ts";
 import schemaOf0160 from "./schema-0.16.0.sql";
 
@@ -35,6 +37,22 @@ const storedIds = async () => {
     USING (instance, tenant, id, version) WHERE deleted_at IS NULL ORDER BY id`);
   return rows.map(({ id }) => id);
 };
+
+it("uses the function of format 22 for a role that cannot migrate the tables", async () => {
+  spyOnLog("warn");
+  await sql(schema);
+  const role = `worker_${crypto.randomUUID().slice(0, 8)}`;
+  await sql(`DO $$ BEGIN
+    ALTER FUNCTION edge_kv_items_write_many_v2 RENAME TO edge_kv_items_write_many_v1;
+    CREATE ROLE ${role};
+    GRANT USAGE ON SCHEMA public TO ${role};
+    GRANT ALL ON ALL TABLES IN SCHEMA public TO ${role};
+    GRANT ALL ON ALL SEQUENCES IN SCHEMA public TO ${role};
+  END $$`);
+  await sql(`SET ROLE ${role}`);
+  onTestFinished(async () => void (await sql("RESET ROLE")));
+  expect(await write(["a"])).toMatchObject([{ kind: "written" }]);
+});
 
 it("writes the other items if one has too many writes", async () => {
   for (let count = 0; count < UNEXPIRED_WRITES_MAX; count += 1) await write(["busy"]);
