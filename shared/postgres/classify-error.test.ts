@@ -40,6 +40,7 @@ describe("an error that Neon returns before it sends the statement", () => {
     [402, compute, "QUOTA"],
     [500, "Your project has exceeded the data transfer quota. Upgrade your plan.", "QUOTA"],
     [402, "Payment required", "QUOTA"],
+    [403, "The database is suspended (SPENDING_LIMIT_EXCEEDED)", "QUOTA"],
     [400, "The endpoint has been disabled. Enable it using Neon API and retry.", "DISABLED"],
     [500, "Control plane request failed: endpoint is disabled", "DISABLED"],
     [400, "Control plane request failed: endpoint cannot be found", "NO_ENDPOINT"],

@@ -18,8 +18,9 @@ export interface ClassifiedError {
 /** Matches the driver's message for an HTTP status other than 200 or 400. */
 const HTTP_STATUS_MESSAGE = /^Server error \(HTTP status (\d+)\): (.*)$/s;
 const PAYMENT_REQUIRED = "402";
+const FORBIDDEN = "403";
 
-/** A monthly quota of the plan is exhausted, such as compute time or data transfer. */
+/** The spending limit is reached, or a monthly quota of the plan, such as compute time or data transfer. */
 const QUOTA = "QUOTA";
 
 /**
@@ -57,6 +58,9 @@ export function classifyPostgresError(
 ): ClassifiedError | null {
   const error = parseError(message, sqlState);
   if (error.status === PAYMENT_REQUIRED) return notApplied(QUOTA);
+  // Neon does not document which field has this code.
+  if (error.status === FORBIDDEN && message.includes("SPENDING_LIMIT_EXCEEDED"))
+    return notApplied(QUOTA);
   const proxyError = ERRORS_BEFORE_SEND.find(([start]) => start.test(error.message));
   if (proxyError !== undefined) return notApplied(proxyError[1]);
   if (RESPONSE_TOO_LARGE.test(error.message)) {

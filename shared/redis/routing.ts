@@ -1,6 +1,6 @@
 /**
  * @module
- * Routes each command to the primary. Upstash lets any replica of a paid database serve a plain read, however stale it
+ * Routes each command to the primary. Upstash lets any replica of a database serve a plain read, however stale it
  * is (Upstash docs, "Replication"). Every command must therefore be listed here, and unlisted commands are rejected.
  */
 import type { RedisArgument } from "./port.ts";

@@ -32,7 +32,7 @@ interface FailedCall {
 // @alert redis_unavailable, postgres_unavailable, durable_object_unavailable, deadline, invalidation_pending: Calls
 //   [wait, then fail](docs/failure-modes.md#how-long-a-call-waits): usually, a store or two nodes are down, slow or
 //   overloaded | Check the error's `detail`, the provider and [your timeouts](docs/on-call.md#short-timeouts). For a
-//   shard, [promote a replica](docs/recovery.md#promote-a-replica). Upstash may have [archived an idle
+//   shard, [promote a replica](docs/recovery.md#promote-a-replica). Upstash may have [deleted an idle
 //   database](docs/production.md#free-plan-limits)
 // @alert postgres_empty: Items are missing: their table was not found, so an empty one was created | Check
 //   `DATABASE_URL`, and whether the table was renamed or left the role's search path. Otherwise, [restore at

@@ -42,7 +42,7 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
   [
     "QUOTA",
     overQuota(
-      "The Neon project has exceeded a monthly quota of its plan, such as compute time or data transfer. Upgrade the plan in the Neon console, or wait until next month.",
+      "The Neon project has reached its spending limit, or exceeded a monthly quota of its plan, such as compute time or data transfer. Raise the limit or upgrade the plan in the Neon console, or wait until next month.",
     ),
   ],
   [

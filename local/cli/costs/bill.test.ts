@@ -43,16 +43,16 @@ describe("the Upstash plan", () => {
     ["6 million commands", 50_000, {}, "Fixed 250MB", 10],
     ["251 MB", 500_000, { customers: 251_000 }, "Fixed 1GB", 20],
     ["60 GB of bandwidth", 2_000_000, {}, "Fixed 1GB", 20],
-    ["5 GB that are seldom read", 5_000, { customers: 5_000_000 }, "Pay as you go", 1.2 + 1],
-    ["12,000 commands a second", 8_640_000, { peak: 30 }, "Fixed 100GB", 800],
+    ["5 GB that are seldom read", 5_000, { customers: 5_000_000 }, "Pay as you go", 1.2 + 2.5],
+    ["28,000 commands a second", 8_640_000, { peak: 70 }, "Fixed 50GB", 400],
   ] as const)("is the cheapest that allows %s", ([, requests, more, name, usd], { expect }) => {
     const bill = computeBill(app(requests, ["session-store"], more), COUNTS);
     expect(plans(bill)["Upstash"]).toEqual([name, usd]);
   });
 
   it("is left out of the total, with a note, if no plan is large enough", ({ expect }) => {
-    const text = billText(app(8_640_000, ["session-store"], { peak: 41 }), COUNTS, []);
-    expect(text).toMatch(/commands a second +16,400 +16,000 +TOO MUCH/);
+    const text = billText(app(8_640_000, ["session-store"], { peak: 126 }), COUNTS, []);
+    expect(text).toMatch(/commands a second +50,400 +50,000 +TOO MUCH/);
     expect(text).toContain("A MONTH COSTS $93.68 without Upstash, whose plans are too small");
   });
 });
@@ -200,7 +200,7 @@ describe("a free plan", () => {
       const given = app(50_000, ["session-store"], { customers });
       return findFreeCapacity("Upstash", given, computeBill(given, COUNTS).setup, COUNTS);
     };
-    expect(room(256_000)).toEqual({ requestsPerDay: 4_166, meter: "redisCommands" });
-    expect(room(257_000)).toEqual({ requestsPerDay: null, meter: "redisGb" });
+    expect(room(250_000)).toEqual({ requestsPerDay: 4_166, meter: "redisCommands" });
+    expect(room(251_000)).toEqual({ requestsPerDay: null, meter: "redisGb" });
   });
 });

@@ -7,7 +7,7 @@ import { LOG_SAMPLE_INTERVAL } from "../../../shared/config/log-sample.ts";
 import type { OperationCounts } from "./recorded-counts.ts";
 
 /** When the prices were last checked against `SOURCES`. */
-export const PRICES_AS_OF = "December 2026";
+export const PRICES_AS_OF = "January 2027";
 
 export const SOURCES = {
   Workers: "https://developers.cloudflare.com/workers/platform/pricing/",
@@ -111,25 +111,26 @@ const WORKERS_PAID = {
 const UPSTASH_FREE = {
   redisCommands: { included: 500_000 },
   redisPerSecond: { included: 10_000 },
-  redisGb: { included: 0.256 },
+  redisGb: { included: 0.25 },
   redisTrafficGb: { included: 10 },
 } as const satisfies Plan["terms"];
 
 const PAY_AS_YOU_GO = {
   redisCommands: { included: 0, usd: 2 },
-  redisPerSecond: { included: 10_000 },
-  redisGb: { included: 1, usd: 0.25, max: 100 },
+  redisPerSecond: { included: 20_000 },
+  // Storage costs $0.25 on each replica, and a database has at least two.
+  redisGb: { included: 0, usd: 0.5, max: 100 },
   redisTrafficGb: { included: 200, usd: 0.03 },
 } as const satisfies Plan["terms"];
 
 export const FIXED_PLANS = [
   { name: "Fixed 250MB", usd: 10, gb: 0.25, trafficGb: 50, perSecond: 10_000 },
-  { name: "Fixed 1GB", usd: 20, gb: 1, trafficGb: 100, perSecond: 10_000 },
-  { name: "Fixed 5GB", usd: 100, gb: 5, trafficGb: 500, perSecond: 10_000 },
-  { name: "Fixed 10GB", usd: 200, gb: 10, trafficGb: 1_000, perSecond: 10_000 },
-  { name: "Fixed 50GB", usd: 400, gb: 50, trafficGb: 5_000, perSecond: 10_000 },
-  { name: "Fixed 100GB", usd: 800, gb: 100, trafficGb: 10_000, perSecond: 16_000 },
-  { name: "Fixed 500GB", usd: 1_500, gb: 500, trafficGb: 20_000, perSecond: 16_000 },
+  { name: "Fixed 1GB", usd: 20, gb: 1, trafficGb: 100, perSecond: 15_000 },
+  { name: "Fixed 5GB", usd: 100, gb: 5, trafficGb: 500, perSecond: 20_000 },
+  { name: "Fixed 10GB", usd: 200, gb: 10, trafficGb: 1_000, perSecond: 25_000 },
+  { name: "Fixed 50GB", usd: 400, gb: 50, trafficGb: 5_000, perSecond: 30_000 },
+  { name: "Fixed 100GB", usd: 800, gb: 100, trafficGb: 10_000, perSecond: 40_000 },
+  { name: "Fixed 500GB", usd: 1_500, gb: 500, trafficGb: 20_000, perSecond: 50_000 },
 ] as const;
 
 const NEON_FREE = { computeHours: { included: 100 }, postgresGb: { included: 1 } } as const;
