@@ -77,6 +77,16 @@ describe("a LockServer", () => {
     await server.release(ref, lock, result.lease, call);
   };
 
+  it("lists the locks with a prefix without reading those before it", async ({ expect }) => {
+    await withObject(LockServer, async ({ wake, fill }) => {
+      await wake(lockAndUnlock("first"));
+      fill("leases", 5_000, "'order-' || i, 1, '{}'");
+      await wake(lockAndUnlock("second"));
+      const page = { prefix: "user-", after: "", limit: 10 };
+      expect((await wake((server) => server.held(ref, page))).read).toBeLessThan(20);
+    });
+  });
+
   it("does not count its leases, requests and resources", async ({ expect }) => {
     await withObject(LockServer, async ({ wake, fill }) => {
       await wake(lockAndUnlock("first"));

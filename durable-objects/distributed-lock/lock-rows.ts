@@ -230,8 +230,9 @@ export class LockRows {
     { prefix, after, limit }: LockPage,
     nowMs: number,
   ): readonly (readonly [string, Lease])[] {
+    // SQLite seeks to only one lower bound, and would filter by the other.
     const query =
-      "SELECT lock, json FROM leases WHERE lock > ? AND lock >= ? AND lock < ? AND endsAtMs > ? ORDER BY lock LIMIT ?";
+      "SELECT lock, json FROM leases WHERE lock >= max(?1, ?2) AND lock != ?1 AND lock < ?3 AND endsAtMs > ?4 ORDER BY lock LIMIT ?5";
     const bounds = [after, prefix, `${prefix}${NAME_UPPER_BOUND}`, nowMs, limit] as const;
     const rows = readRows<{ lock: string; json: string }>(this.#sql, query, ...bounds);
     return rows.map(({ lock, json }) => [lock, parseLease(json)]);
