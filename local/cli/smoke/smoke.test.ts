@@ -21,7 +21,7 @@ import { inspectDeployment } from "./deployment.ts";
 import { PROBES, type Probe, RESOURCE_NAME } from "./probes.ts";
 import { formatReport, hasPassed } from "./report.ts";
 import { type Outcome, runProbes } from "./run-probes.ts";
-import { NOT_REACHED, scriptsMissingFrom } from "./test/scripts.ts";
+import { NOT_REACHED, redisKeywords, scriptsMissingFrom } from "./test/scripts.ts";
 
 const SMOKE = join(import.meta.dirname, "main.ts");
 const dataDir = useTempDir();
@@ -76,12 +76,16 @@ async function watchingRedis<Result>(work: () => Promise<Result>) {
     for (const monitor of monitors) monitor.destroy();
   });
   const sources: string[] = [];
+  /** The commands that have run, and their keywords. */
+  const words = new Set<string>();
   const listen = (input: Socket) =>
     new Promise<void>((resolve) => {
       let confirmations = 0;
       createInterface({ input }).on("line", (line) => {
         if (line === "+OK" && ++confirmations === 2) resolve();
         if (/^[^"]*"eval(_ro)?" /i.test(line)) sources.push(line);
+        for (const [, word = ""] of line.matchAll(/ "([A-Za-z]{2,20})"/g))
+          words.add(word.toUpperCase());
       });
     });
   await Promise.all(monitors.map(listen));
@@ -91,7 +95,7 @@ async function watchingRedis<Result>(work: () => Promise<Result>) {
     (await Promise.all(connections.map(commandsSoFar))).reduce((sum, one) => sum + one);
   const before = await count();
   const result = await work();
-  return { result, sources, commands: (await count()) - before };
+  return { result, sources, words, commands: (await count()) - before };
 }
 
 /**
@@ -118,7 +122,7 @@ describe("npm run smoke", () => {
   it("runs every script of ordinary use within the Free plans, and leaves nothing behind", async ({
     expect,
   }) => {
-    const { result, sources, commands } = await watchingRedis(smoke);
+    const { result, sources, words, commands } = await watchingRedis(smoke);
     const { code, output: report } = result;
     for (const { id } of PATTERNS)
       expect(report).toMatch(new RegExp(`^${id}( +\\d+ ms){3} +(\\d) of \\2$`, "m"));
@@ -127,6 +131,10 @@ describe("npm run smoke", () => {
     expect(
       scriptsMissingFrom(sources).filter((path) => !NOT_REACHED.includes(path)),
       "add a check to local/cli/smoke/checks/, or list the script in local/cli/smoke/test/scripts.ts",
+    ).toEqual([]);
+    expect(
+      redisKeywords().filter((word) => !words.has(word)),
+      "add a probe of the command to local/cli/smoke/redis-probes.ts",
     ).toEqual([]);
     expect(scriptsMissingFrom([])).toEqual(expect.arrayContaining([...NOT_REACHED]));
     expect(Number(/at most (\d+) in one call/.exec(report)?.[1])).toSatisfy(

@@ -63,6 +63,21 @@ export function scriptsMissingFrom(sources: readonly string[]): readonly string[
   });
 }
 
+/** Lists the Redis commands and their keywords, such as `XCLAIM` and `FORCE`, that the scripts and the Worker send. */
+export function redisKeywords(): readonly string[] {
+  const paths = globSync("{functions,durable-objects,shared}/**/*.{lua,ts}", { cwd: ROOT });
+  const words = paths
+    .filter((path) => !/\btest(ing)?\b/.test(path))
+    .flatMap((path) => {
+      const text = readFileSync(join(ROOT, path), "utf8");
+      const found = path.endsWith(".lua")
+        ? stripLua(text).matchAll(/'([A-Z]{2,})'/g)
+        : text.matchAll(/command\(\s?\["([A-Z]+)"/g);
+      return found.map(([, word = ""]) => word).toArray();
+    });
+  return [...new Set(words)].sort();
+}
+
 /** MONITOR escapes line breaks and everything that is not ASCII, and redis-http rewrites each `return`. */
 const wordsOf = (text: string) =>
   text.replaceAll(/\\n|\\x..|\W/g, "").replaceAll("returnnilor", "return");
