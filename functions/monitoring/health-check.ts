@@ -63,7 +63,7 @@ export async function queryHub(
 
 /** Runs the Redis probes that the hub has requested. While Redis is unavailable, the hub's last known state applies. */
 export async function runDueProbes(deps: Deps, state: HealthSnapshot): Promise<Findings> {
-  const { known = [], due = [] } = state.deadLetters ?? {};
+  const { known, due } = state.deadLetters;
   const [isEmptied, probed] = await Promise.all([
     checkMarker(deps, state),
     checkDeadLetters(deps, due),

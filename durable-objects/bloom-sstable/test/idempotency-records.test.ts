@@ -3,6 +3,8 @@ import { nodeSql } from "../../../local/testing/stores/node-sql.ts";
 import { CALLER_RESULT_TTL_MS } from "../../../shared/kernel/idempotency.ts";
 import { encodeSingleCopy } from "../rows/checksummed-text.ts";
 import { RECORDS_PER_PAGE } from "../rows/idempotency-rows.ts";
+import { IdempotencyCache } from "../write/idempotency-cache.ts";
+import { IsolateMemory } from "../write/isolate-memory.ts";
 import type { RecordChanges } from "../write-types.ts";
 import { TestStore } from "./store.ts";
 
@@ -116,4 +118,17 @@ it.for([
   original.sql.run(`UPDATE batches SET known = known || 'x' WHERE ${where}`);
   await restored.change({ add: original.list().records });
   expect(await restored.pay("batch", "pay-1")).toBe(expected);
+});
+
+it.for(KINDS)("applies the %s once if its copies are committed together", async (kind) => {
+  const store = open();
+  const results = await Promise.all([1, 2, 3].map(() => store.pay(kind, "pay-1")));
+  expect(results).toEqual(["written", "replayed", "replayed"]);
+});
+
+it("ignores the copy of a record that format 22 stored among the results", () => {
+  const cache = new IdempotencyCache(new IsolateMemory().open(async () => {}));
+  const op = { id: "pay-1", body: "b", nonce: "retry" };
+  cache.load([[{ ...op, nonce: "copy", untilMs: NOW_MS, effect: "updated", version: "7" }]], 0);
+  expect(cache.get(op)).toBeUndefined();
 });

@@ -27,11 +27,8 @@ export const CALLER_OPS_MAX = 20_000;
 /** Loading evicts after this many results, which bounds its memory. */
 const UNSORTED_OPS_MAX = 20_000;
 
-/**
- * The nonce of a result that is also an idempotency record. Only the record counts, because a restore may remove it. The
- * copy protects retries after a rollback to 0.16.0, which has no records of increments.
- */
-export const COPY_NONCE = "copy";
+/** Format 22 also stored an increment's idempotency record as a result. Only the record counts, because a restore may remove it. */
+const isCopyOfRecord = ({ nonce }: KnownOp) => nonce === "copy";
 
 export class IdempotencyCache implements MemoryHolder {
   readonly #account: MemoryAccount;
@@ -56,7 +53,7 @@ export class IdempotencyCache implements MemoryHolder {
   load(groups: Iterable<readonly KnownOp[]>, nowMs: number): void {
     let unsorted = 0;
     for (const ops of groups) {
-      for (const op of ops) this.add(op);
+      for (const op of ops) if (!isCopyOfRecord(op)) this.add(op);
       unsorted += ops.length;
       if (unsorted < UNSORTED_OPS_MAX) continue;
       this.#sortAndRelease(nowMs);
@@ -74,8 +71,7 @@ export class IdempotencyCache implements MemoryHolder {
   /** Returns the cached result that applies to `op`, if any. */
   get(op: Op): KnownOp | undefined {
     const byId = this.#workerOps.get(op.id) ?? this.#callerOps.get(op.id);
-    const found = byId && isReplay(byId, op) ? byId : this.#callerOps.get(rejectionKey(op));
-    return found?.nonce === COPY_NONCE ? undefined : found;
+    return byId && isReplay(byId, op) ? byId : this.#callerOps.get(rejectionKey(op));
   }
 
   add(op: KnownOp): void {

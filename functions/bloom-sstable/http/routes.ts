@@ -4,10 +4,8 @@
  */
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
-import { isRestoreVersion } from "../../../shared/protocols/records/restore-version.ts";
 import { endpoint, withErrorHandler, withPrefix } from "../../http/endpoint.ts";
 import { keyValueRoutes } from "../../http/key-value/routes.ts";
-import { invalid } from "../../http/problems/common-problems.ts";
 import { empty, json } from "../../http/reply.ts";
 import { listStores, objectName } from "../store-calls.ts";
 import { storeBackupRoutes } from "./backup-routes.ts";
@@ -30,12 +28,6 @@ const keyRoutes = keyValueRoutes(KEYS, {
   },
   writesBytes: true,
   async write(call, { content, ttlMs, op, ...params }) {
-    const { condition } = params;
-    if (condition.kind === "version" && isRestoreVersion(condition.version)) {
-      const message =
-        "has a reserved version. To import a backup, upgrade the package that runs the command";
-      return invalid("bad_header", [{ at: "header.If-Match", message }]);
-    }
     // An Idempotency-Key is scoped to one key, but the store's operation IDs are shared by all its keys.
     const id = op.body === "" ? op.id : shortHash(`${op.id} ${params.key}`);
     const value = call.bodyBytes;

@@ -62,14 +62,6 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       expect(await outcome(values.delete(key, exists))).toBe(FAILED);
     });
 
-    it("does not create a key for a visitor who sends the version of a restore", async ({
-      expect,
-    }) => {
-      const version = "~restore-0";
-      for (const guard of [{ ifVersion: version }, { ifUnchanged: { version } }])
-        expect(await outcome(values.set(newName(), 1, guard))).toBe(FAILED);
-    });
-
     it("keeps its value if an update returns NaN", async ({ expect }) => {
       const key = newName();
       const add = (amount: number) => values.update<number>(key, (sum) => (sum ?? 0) + amount);
@@ -77,17 +69,6 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       expect(failed).toMatchObject({ reason: expect.any(TypeError) });
       expect(await values.get(key)).toBe(7);
     });
-  });
-
-  it("rejects the version of a restore in a forwarded If-Match", async ({ expect }) => {
-    const store = newName();
-    const { error } = await kv.request("PUT /bloom-sstable/stores/{store}/keys/{key}", {
-      path: { store, key: USER },
-      headers: { "If-Match": '"~restore-0"' },
-      body: "1",
-    });
-    expect(error?.code).toBe("bad_header");
-    expect(await kv.store(store).get(USER)).toBeNull();
   });
 
   it("takes * as a wildcard in a batch's ifVersion, but not in ifUnchanged", async ({ expect }) => {

@@ -3,8 +3,8 @@
  * Names the counters of inline policies. A policy's name identifies its count, in a list, in a function and in `kv.limiter`.
  *
  * Up to 0.16.0, these stored a `gcra`'s or a quota's level under different names, and quotas outlive a release. A check
- * therefore reads all of those names, in one command, and continues the level where it finds it. Nothing is moved, and a
- * new level gets the name that 0.16.0 would look for, so a gradual deploy or a rollback refills nothing either.
+ * therefore reads all of those names, in one command, and continues the level where it finds it. Nothing is moved, so a
+ * gradual deploy or a rollback refills nothing either.
  *
  * A `gcra` continues a level under one of its other names only if that level drains at the same rate. So a generous list
  * or function cannot empty the level of a strict list with its name.

@@ -4,7 +4,6 @@
  * works with every key-value pattern.
  */
 import { asRecord } from "../../../kernel/as-record.ts";
-import { isRestoreVersion } from "../../../protocols/records/restore-version.ts";
 import { badOption } from "../../methods/unknown-options.ts";
 
 /** Valid in a request, but no store issues it. */
@@ -34,8 +33,7 @@ export function ifMatchHeader(options: {
 }): string | undefined {
   const { ifVersion } = options;
   if (ifVersion === undefined || ifVersion === "*") return ifVersion;
-  // A visitor's form may hold the reserved version, which must fail like any other wrong one.
-  return `"${isRestoreVersion(ifVersion) ? UNMATCHABLE_VERSION : ifVersion}"`;
+  return `"${ifVersion}"`;
 }
 
 function hasCondition({ ifVersion, ifAbsent }: Readonly<Record<string, unknown>>): boolean {
