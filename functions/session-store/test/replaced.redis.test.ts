@@ -84,7 +84,7 @@ describe("a replaced session", () => {
     await add(old, "pen");
     await add(old, "cup", -2);
     await add(old, "ink");
-    await set(old, { isVerified: true });
+    await set(old, { trustLevel: 2 });
     const cart = [
       ["pen", 3],
       ["mug", 2],

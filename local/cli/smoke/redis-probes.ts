@@ -74,6 +74,42 @@ const SCRIPTS: readonly (readonly [name: string, expected: string, lua: string])
     local read = redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'COUNT', 1, 'STREAMS', KEYS[1], '>')[1]
     return { tostring(read[1] == KEYS[1]), read[2][1][1], read[2][1][2][2] }`,
   ],
+  // The next five probes have the commands that only a repair, a rename or a rare failure sends.
+  [
+    "XCLAIM with FORCE",
+    "1-1,c,2",
+    `redis.call('XGROUP', 'CREATE', KEYS[1], 'g', '$', 'MKSTREAM')
+    redis.call('XADD', KEYS[1], '1-1', 'f', '')
+    redis.call('XCLAIM', KEYS[1], 'g', 'c', 0, '1-1', 'RETRYCOUNT', 2, 'FORCE', 'JUSTID')
+    local pending = redis.call('XPENDING', KEYS[1], 'g', '-', '+', 1)[1]
+    return { pending[1], pending[2], pending[4] }`,
+  ],
+  [
+    "SETID, DELCONSUMER and XDEL",
+    "true,2-1,1,1",
+    `redis.call('XGROUP', 'CREATE', KEYS[1], 'g', '0', 'MKSTREAM')
+    local again = redis.pcall('XGROUP', 'CREATE', KEYS[1], 'g', '0')
+    redis.call('XADD', KEYS[1], '1-1', 'f', '')
+    redis.call('XADD', KEYS[1], '2-1', 'f', '')
+    redis.call('XGROUP', 'SETID', KEYS[1], 'g', '1-1')
+    local read = redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'COUNT', 1, 'STREAMS', KEYS[1], '>')[1]
+    local dropped = redis.call('XGROUP', 'DELCONSUMER', KEYS[1], 'g', 'c')
+    local is_busy = string.find(again.err, 'BUSYGROUP', 1, true) ~= nil
+    return { tostring(is_busy), read[2][1][1], dropped, redis.call('XDEL', KEYS[1], '2-1') }`,
+  ],
+  [
+    "HSCAN",
+    "0,a 1,x",
+    `redis.call('HSET', KEYS[1], 'a 1', 'x', 'b 1', 'y')
+    return redis.call('HSCAN', KEYS[1], 0, 'MATCH', 'a *', 'COUNT', 10)`,
+  ],
+  ["SMEMBERS", "a", "redis.call('SADD', KEYS[1], 'a') return redis.call('SMEMBERS', KEYS[1])"],
+  [
+    "ZRANGEBYSCORE",
+    "b,2",
+    `redis.call('ZADD', KEYS[1], 1, 'a', 2, 'b', 3, 'c')
+    return redis.call('ZRANGEBYSCORE', KEYS[1], '(1', '+inf', 'WITHSCORES', 'LIMIT', 0, 1)`,
+  ],
   [
     "pending entries, of 1,001",
     "1001",

@@ -43,7 +43,7 @@ describe.for(Object.entries(DOORS))("a sign-in behind %s", ([, door]) => {
     const twice = door(OPTIONS, async (visitor) => {
       for (const userId of ["ann", "bob"])
         created.push(`__Host-sid=${(await visitor.signInOrThrow({ userId })).cookie}`);
-      await visitor.session?.rotateOrThrow();
+      await visitor.session?.rotateOrThrow("periodic");
       return await fail();
     });
     expect([guest, undefined]).toContain((await post(twice, guest)).cookies.at(-1));

@@ -63,6 +63,9 @@ export function scriptsMissingFrom(sources: readonly string[]): readonly string[
   });
 }
 
+/** `BUSYGROUP` is an error code. `REPLICAOF` would detach a replica, and a failover works without it. */
+const NOT_PROBED = new Set(["BUSYGROUP", "REPLICAOF"]);
+
 /** Lists the Redis commands and their keywords, such as `XCLAIM` and `FORCE`, that the scripts and the Worker send. */
 export function redisKeywords(): readonly string[] {
   const paths = globSync("{functions,durable-objects,shared}/**/*.{lua,ts}", { cwd: ROOT });
@@ -75,7 +78,7 @@ export function redisKeywords(): readonly string[] {
         : text.matchAll(/command\(\s?\["([A-Z]+)"/g);
       return found.map(([, word = ""]) => word).toArray();
     });
-  return [...new Set(words)].sort();
+  return [...new Set(words).difference(NOT_PROBED)].sort();
 }
 
 /** MONITOR escapes line breaks and everything that is not ASCII, and redis-http rewrites each `return`. */
