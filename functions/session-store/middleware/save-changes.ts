@@ -2,6 +2,7 @@
  * @module
  * Saves what a route has changed in its session: when the route returns, and later, as from a streamed page.
  */
+import { reportMistake } from "../../../shared/kernel/report-mistake.ts";
 import { runMonitored } from "../../http/hono/monitoring-hook.ts";
 import type { SaveFailure } from "./current-session.ts";
 import type { Exchange } from "./exchange.ts";
@@ -48,7 +49,9 @@ export function saveLateChanges(exchange: Exchange, session: LoadedSession): voi
 
 export function assertCookieCanBeSent({ hasRouteReturned }: Exchange): void {
   if (!hasRouteReturned) return;
-  throw new TypeError(
-    "The route has returned its response, so the browser cannot get a new session cookie. Sign in or rotate before the response starts to stream.",
+  throw reportMistake(
+    new TypeError(
+      "The route has returned its response, so the browser cannot get a new session cookie. Sign in or rotate before the response starts to stream.",
+    ),
   );
 }
