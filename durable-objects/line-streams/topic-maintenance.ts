@@ -28,6 +28,7 @@ import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempot
 import { parseGroup } from "../../shared/protocols/line-streams/group-config.ts";
 import {
   partitionKeys,
+  RETIRED,
   type TopicKeys,
   topicKeys,
 } from "../../shared/protocols/line-streams/keys.ts";
@@ -126,8 +127,8 @@ export async function maintainTopic(
   const suspects = new Map<string, Suspicion>();
   const groups = new Map<string, ReadonlyMap<string, string>>();
   try {
-    for (const field of fields.keys()) {
-      if (!field.startsWith("g ")) continue;
+    for (const [field, value] of fields) {
+      if (!field.startsWith("g ") || value === RETIRED) continue;
       const name = field.slice(2);
       const groupFields = await readHash(context, keys.group(name).group);
       groups.set(name, groupFields);

@@ -26,9 +26,13 @@ local retention_ms = tonumber(ARGV[3])
 local trim_max = tonumber(ARGV[4])
 local needs_group = ARGV[5] == '1'
 
-local config = redis.call('HGET', topic_key, 'config')
-if config ~= cached_config then
-  return { 'stale', config }
+local topic = {}
+local fields = redis.call('HGETALL', topic_key)
+for n = 1, #fields, 2 do
+  topic[fields[n]] = fields[n + 1]
+end
+if topic.config ~= cached_config then
+  return { 'stale', topic.config or false }
 end
 local now = retention_ms > 0 and now_ms() or 0
 local cutoff_ms = now - retention_ms
@@ -37,6 +41,10 @@ local next_ms = -1
 local found_old = 0
 local holders = {}
 local length_holders = {}
+
+local function is_retired(group)
+  return topic['g ' .. group] == 'retired'
+end
 
 local function note_holders(stream, groups)
   for _, group in ipairs(groups) do
@@ -48,7 +56,7 @@ end
 
 -- `expired` is the stream's first entry, if that is too old. Returns whether there is more to trim.
 local function trim(stream, length, expired)
-  local floor, groups = find_trim_floor(stream)
+  local floor, groups = find_trim_floor(stream, is_retired)
   if needs_group and not floor then
     return false
   end

@@ -5,8 +5,6 @@
  * store makes the decision.
  */
 import * as z from "zod";
-import type { ProblemDetails, ProblemEntry } from "./problems/problem.ts";
-import type { FieldError } from "./problems/problem-reply.ts";
 import { queryInteger } from "./request/names.ts";
 
 /** @param description what the revision does at this endpoint */
@@ -40,29 +38,3 @@ export const Replacements = z.int().min(1).optional().meta({
   description:
     "From a PUT that replaced another declaration: how many times in a row the two have replaced each other",
 });
-
-export const SAME_REVISION: ProblemEntry = {
-  // @error same_revision: A different definition is already stored with this `revision`.
-  //   [Raise the revision](docs/concepts.md#definitions) to replace it.
-  status: 409,
-  title: "Same revision",
-  detail:
-    "A different definition is already stored with this revision. Raise `revision` to replace it.",
-  retryable: false,
-};
-
-/**
- * Builds the details of a `same_revision` problem.
- *
- * @param resource such as `policy "api"`
- * @param errors the fields of the body that differ
- */
-export function sameRevision(
-  resource: string,
-  { definitionRevision = 1 }: { readonly definitionRevision?: number | undefined },
-  errors: readonly FieldError[],
-): ProblemDetails {
-  const fields = errors.map(({ at }) => at.replace("body.", "")).join(", ");
-  const detail = `The ${resource} is stored with revision ${definitionRevision}, but differs in ${fields}. Nothing was changed. To replace the stored settings, set \`revision: ${definitionRevision + 1}\`. To keep them, as after an operator's change, copy them from \`errors\` into your code.`;
-  return { detail, errors };
-}

@@ -1,6 +1,6 @@
 /**
  * @module
- * Creates and reads consumer groups, and changes their settings.
+ * Creates, reads and retires consumer groups, and changes their settings.
  */
 
 import { assert } from "../../shared/kernel/assert.ts";
@@ -20,21 +20,27 @@ import { cacheConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import { decodedRead, integer, list, nullable, text } from "../../shared/redis/reply.ts";
 import {
+  type GroupName,
   getTopicKeys,
   groupConfig,
   type NoSuchTopic,
   notifyMonitor,
   type StreamsContext,
+  writeToGroup,
 } from "./context.ts";
 import { repeatWhileCutShort } from "./cut-short.ts";
 import { streamIdBefore, toStreamId } from "./identifiers/start-position.ts";
-import { type PutGroupMode, runPutGroup } from "./redis/group-scripts.ts";
+import { type PutGroupMode, runPutGroup, runRetireGroup } from "./redis/group-scripts.ts";
 import { withTopic } from "./topics.ts";
 
 export type PutGroupResult =
   | {
-      readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";
+      readonly kind: "created" | "changed" | "unchanged" | "differs";
+      /** How many times in a row this declaration and the one that it has replaced have alternated. */
+      readonly replacements?: number;
       readonly group: StoredGroup;
+      /** The call has started the group with the pause of a predecessor. */
+      readonly hasInheritedPause?: boolean;
     }
   | NoSuchTopic
   | { readonly kind: "too_many_groups" }
@@ -48,8 +54,10 @@ interface PutGroupOptions {
    */
   readonly createdAtMs?: number | undefined;
   readonly mode?: PutGroupMode;
-  /** If the group is created, it continues where this one has stopped. */
-  readonly predecessor?: string | undefined;
+  /** The group starts, or starts again, with all that any of these has left to do. They may include itself. */
+  readonly predecessors?: readonly string[];
+  /** It takes over only their pause and their redriven messages, and starts at `from`. */
+  readonly rereads?: boolean;
 }
 
 /**
@@ -57,9 +65,8 @@ interface PutGroupOptions {
  * keeps its position and pending messages. Returns `differs`, and changes nothing, if the group has a different start
  * position. One round trip if the topic is cached, otherwise two.
  *
- * @param definitionRevision at least 1. If given, the definition only replaces one with a lower revision or none. A
- * higher stored revision yields `unchanged`, and an equal revision with different settings yields `same_revision`. If
- * omitted, the stored revision is kept
+ * @param definitionRevision makes the call a declaration, which applies only if it differs from the last one
+ * (`redis/definition.lua`). 0 if that names no revision. Without it, the call is an operator's change
  */
 export async function putGroup(
   context: StreamsContext,
@@ -67,7 +74,7 @@ export async function putGroup(
   name: string,
   definition: GroupDefinition,
   definitionRevision?: number,
-  { createdAtMs, mode = "change", predecessor = "" }: PutGroupOptions = {},
+  { createdAtMs, mode = "change", predecessors = [], rereads = false }: PutGroupOptions = {},
 ): Promise<PutGroupResult> {
   const keys = getTopicKeys(context, topic);
   const operation = keys.operation(workerOperationId(context.newId()));
@@ -91,10 +98,11 @@ export async function putGroup(
             keys.delayedMessages,
             ...listPartitions(topicConfig).map(keys.stream),
             ...listPartitions(topicConfig).map(keys.mark),
-            ...(sinceMs > 0 || predecessor ? pendingKeys(name, topicConfig) : []),
-            ...(predecessor
-              ? [...pendingKeys(predecessor, topicConfig), keys.group(predecessor).group]
-              : []),
+            ...(sinceMs > 0 || mode === "own" ? pendingKeys(name, topicConfig) : []),
+            ...predecessors.flatMap((of) => [
+              ...pendingKeys(of, topicConfig),
+              keys.group(of).group,
+            ]),
           ],
           [
             topicConfig.text,
@@ -106,12 +114,13 @@ export async function putGroup(
             attempt.expiresAtMs,
             attempt.expiresAtMs + RESULT_MARGIN_MS,
             GROUPS_MAX,
-            definitionRevision ?? 0,
+            definitionRevision ?? "",
             sinceMs,
             mode,
             Number(mayEndEarly),
-            predecessor,
             CONSUMER_NAME,
+            Number(rereads),
+            ...predecessors,
           ],
           { timeoutMs: attempt.timeoutMs },
         ),
@@ -119,7 +128,7 @@ export async function putGroup(
     );
   // Delayed messages that are already due must be appended before a group that skips the existing ones is created.
   // If there are more than this call can append, the group receives the rest.
-  const skipsExisting = definition.from === "latest" && sinceMs === 0;
+  const skipsExisting = definition.from === "latest" && sinceMs === 0 && predecessors.length === 0;
   const last = await repeatWhileCutShort(
     context,
     () => put(skipsExisting),
@@ -137,26 +146,73 @@ export async function putGroup(
   return reply;
 }
 
+/**
+ * Stops a group from holding messages back, and gives its redriven ones to its successors. Returns false, and changes
+ * nothing, if the group is missing or has external consumers, or if a successor is missing or retired itself.
+ */
+export async function retireGroup(
+  context: StreamsContext,
+  { topic, group: name }: GroupName,
+  successors: readonly string[],
+): Promise<boolean> {
+  const keys = getTopicKeys(context, topic);
+  const { kind } = await writeToGroup(
+    context,
+    topic,
+    name,
+    (group, { operation, until, timeoutMs }) =>
+      runRetireGroup(
+        evenIfFull(context.redis),
+        [
+          operation,
+          keys.topic,
+          keys.group(name).group,
+          ...successors.map((successor) => keys.group(successor).group),
+          ...listPartitions(group).map(keys.mark),
+        ],
+        [group.text, name, ...until, CONSUMER_NAME, ...successors],
+        { timeoutMs },
+      ),
+  );
+  if (kind !== "retired") return false;
+  // Old messages that only this group still needed can now be trimmed.
+  await notifyMonitor(context, (monitor) => monitor.watch(topic, 0));
+  return true;
+}
+
+export interface GroupRecord extends StoredGroup {
+  /** The settings that code has declared last, if any has. */
+  readonly declared?: GroupDefinition;
+  /** A handler or webhook has declared it. */
+  readonly isManaged?: true;
+  /** It is retired. */
+  readonly isReplaced?: true;
+}
+
 /** Reads the group from the store, not from the cache. One round trip. */
 export async function readGroup(
   context: StreamsContext,
   topic: string,
   name: string,
-): Promise<(StoredGroup & { readonly declared?: GroupDefinition }) | null> {
+): Promise<GroupRecord | null> {
   const cached = groupConfig(context, topic, name);
   return await attemptRead(context.attempts, (timeoutMs) =>
     decodedRead(async () => {
-      const command = ["HMGET", cached.key, "config", "defined", "declared"] as const;
-      const [config, storedRevision, declared] = list(
-        await context.redis.command(command, { timeoutMs }),
+      const fields = ["config", "defined", "declared", "owned", "retired"] as const;
+      const [config, storedRevision, declared, owned, retired] = list(
+        await context.redis.command(["HMGET", cached.key, ...fields], { timeoutMs }),
       );
       const group = cacheConfig(context, cached, nullable(config, text));
-      return (
-        group && {
-          ...storedGroup(group, integer(storedRevision ?? 0)),
-          ...(declared ? { declared: decodeGroup(text(declared)) } : {}),
-        }
-      );
+      if (group === null) return null;
+      const revision = integer(storedRevision ?? 0);
+      // Before format 23, a declaration was stored only beside an operator's change.
+      const declaration = declared ? text(declared) : revision > 0 && encodeGroup(group);
+      return {
+        ...storedGroup(group, revision),
+        ...(declaration ? { declared: decodeGroup(declaration) } : {}),
+        ...(owned ? { isManaged: true } : {}),
+        ...(retired ? { isReplaced: true } : {}),
+      };
     }),
   );
 }

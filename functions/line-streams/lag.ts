@@ -67,7 +67,12 @@ export function parseRedriven(mark: string, firstId: string): RedrivenEntries {
 
 /** Sums the lag over all partitions. `redriven` is indexed by partition. */
 export function computeLag(
-  group: { readonly name: string; readonly revision: string },
+  group: {
+    readonly name: string;
+    readonly revision: string;
+    /** The revisions of its predecessors, whose redriven entries it receives. */
+    readonly inherited?: readonly string[] | undefined;
+  },
   reads: readonly PartitionProgress[],
   redriven: readonly RedrivenEntries[],
 ): Lag {
@@ -80,6 +85,7 @@ export function computeLag(
     const from = isAfter(deleted, lastReadPosition) ? deleted : lastReadPosition;
     const otherGroupCounts = runs
       .filter((run) => run.group !== ownGroupId)
+      .filter((run) => !group.inherited?.some((revision) => run.group.endsWith(` ${revision}`)))
       .map((run) => countEntriesAfter(run, from));
     lag += Math.max(0, unread - otherGroupCounts.reduce((sum, { most }) => sum + most, 0));
     lagIsExact &&= !isTruncated && otherGroupCounts.every(({ isExact }) => isExact);

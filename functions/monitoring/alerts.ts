@@ -38,7 +38,8 @@ const CONFIRM_AFTER_MS = 30_000;
 //   [declare the Durable Object](docs/getting-started.md#durable-objects), then deploy
 // @alert redis_empty: Everyone is signed out, and boards are empty | [Restore the main
 //   Redis](docs/recovery.md#the-main-redis-is-empty)
-// @alert consumer_stopped: Jobs wait, because nobody polls their group | Send a message to [wake a handler or
+// @alert consumer_stopped: Jobs wait, because nobody polls their group | If `stats()` shows `isPauseInherited`,
+//   [resume it](docs/guides/manage-queues.md#rename-or-remove-a-consumer). Send a message to [wake a handler or
 //   webhook](docs/recovery.md#wake-consumers-after-a-restore). Restart any other consumer. If it is obsolete, run `kv
 //   DELETE /line-streams/topics/TOPIC/groups/GROUP`
 // @alert backlog_full: Sends fail, because a paused group has filled its topic | Resume it with `kv PUT
@@ -80,7 +81,7 @@ export function evaluateAlerts(
     ...stopped.map(({ of, group }) => ({
       cause: "consumer_stopped",
       detail:
-        "A consumer group has a backlog, but its consumers have stopped polling. Find the group in /metrics. To wake a handler or webhook, send a message to its topic through the Worker that declares it. Restart any other consumer.",
+        "A consumer group has a backlog, but its consumers have stopped polling. Find the group in /metrics. If it has inherited the pause of a renamed handler, resume it. To wake a handler or webhook, send a message to its topic through the Worker that declares it. Restart any other consumer.",
       labels: { ...toLabels(of, "topic"), group },
     })),
     ...(findings?.blocking ?? []).map(({ of, group }) => ({

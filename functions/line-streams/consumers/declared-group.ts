@@ -1,12 +1,17 @@
 /**
  * @module
  * Stores the definition of a push consumer's group and its topic in Redis, and remembers that it has. They
- * replace whatever is stored, regardless of revisions, so they also apply after a rollback.
+ * apply whenever they differ from what was declared last, regardless of revisions, so also after a rollback or a
+ * restore. A group that appears in the
+ * code starts where its predecessors have stopped (`succession.ts`).
  */
+import type { StoredLineage } from "../../../durable-objects/line-streams/lineage.ts";
+import { DEFINITION_TTL_MS } from "../../../shared/client/limits.ts";
 import { groupLabel } from "../../../shared/client/patterns/line-streams/failure.ts";
 import { partitionsWarning } from "../../../shared/client/patterns/line-streams/topic-definition.ts";
 import type { TopicOptions } from "../../../shared/config/webhooks.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
+import type { Clock } from "../../../shared/kernel/time.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import {
   encodeGroup,
@@ -15,13 +20,28 @@ import {
   parseGroup,
 } from "../../../shared/protocols/line-streams/group-config.ts";
 import { GROUP_DEFAULTS } from "../../../shared/protocols/line-streams/limits.ts";
-import { hasLimits } from "../../../shared/protocols/line-streams/topic-config.ts";
+import type { Lineage } from "../../../shared/protocols/line-streams/push-consumers.ts";
+import {
+  encodeLimits,
+  hasLimits,
+  type TopicLimits,
+} from "../../../shared/protocols/line-streams/topic-config.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { StreamsContext } from "../context.ts";
+import { deleteGroup } from "../delete.ts";
 import { putGroup, readGroup } from "../groups.ts";
-import { ensureTopic, putTopic, readTopic, readTopicWithGroups, releaseLimits } from "../topics.ts";
+import { readStats } from "../stats.ts";
+import {
+  ensureTopic,
+  putTopic,
+  readDeclaration,
+  readTopic,
+  readTopicWithGroups,
+  releaseLimits,
+} from "../topics.ts";
 import { type ConsumerDefinition, getTopicOptions } from "./registry.ts";
-import type { ConsumedGroup } from "./schedule-wakeup.ts";
+import type { ConsumedGroup, GroupObjects } from "./schedule-wakeup.ts";
+import { findPredecessors, ownsBacklog } from "./succession.ts";
 
 /** Records that a definition is stored in Redis, so that the object does not store it again after an eviction. */
 interface StoredDefinition {
@@ -35,22 +55,25 @@ export const DEFINITION_STORAGE_KEY = "defined";
 
 export interface DefinitionHost {
   readonly storage: SyncKvStorage;
+  readonly clock: Clock;
   /** Whether any handler or webhook of the topic declares its limits. */
   readonly hasDeclaredLimits: boolean;
   /** Creates a context with a fresh deadline. */
   createContext(): StreamsContext;
-  /** Returns those of the topic's groups whose handler or webhook the code no longer has. */
-  findRemovedGroups(groups: readonly string[]): Promise<readonly string[]>;
+  readonly lineage: StoredLineage;
+  readonly objects: GroupObjects;
+  /** Returns the topic's groups that have a handler or webhook in this code. */
+  listDeclared(): readonly string[];
 }
-
-/** The group is new, and could be the successor of several others. */
-class UnknownStart extends NotConfigured {}
 
 export class DeclaredGroup {
   readonly #group: ConsumedGroup;
   readonly #declared: ConsumerDefinition;
   readonly #host: DefinitionHost;
   #revision: string | null | undefined;
+  #verifyAtMs = 0;
+  /** Shared by concurrent calls, because a second one would restart a group that has begun to deliver. */
+  #storing: Promise<Group | null> | undefined;
 
   constructor(consumedGroup: ConsumedGroup, declared: ConsumerDefinition, host: DefinitionHost) {
     this.#group = consumedGroup;
@@ -81,17 +104,12 @@ export class DeclaredGroup {
       config !== undefined &&
       (!mustPrecedeSend ||
         (await readGroup(this.#host.createContext(), topic, group))?.text === config);
-    try {
-      return isStored || (await this.#storeDefinition()) !== null;
-    } catch (error) {
-      // The send can go ahead, because the removed groups retain its messages. Each run logs the error.
-      if (error instanceof UnknownStart) return true;
-      throw error;
-    }
+    return isStored || (await this.#storeDefinition()) !== null;
   }
 
   /** Returns the group as this object last saw it, and stores it if necessary. Null if the topic does not exist. */
   async load(): Promise<Group | null> {
+    await this.#verifyLimits();
     const config = this.#getStoredConfig();
     if (
       config === undefined &&
@@ -105,52 +123,118 @@ export class DeclaredGroup {
     return group;
   }
 
+  /** Each fetch verifies the group's settings, but not the topic's limits, which a restore may have replaced. */
+  async #verifyLimits(): Promise<void> {
+    const limits = toLimits(getTopicOptions(this.#declared));
+    const nowMs = this.#host.clock();
+    if (!hasLimits(limits) || nowMs < this.#verifyAtMs || !this.#getStoredConfig()) return;
+    const context = this.#host.createContext();
+    const { declared } = await attemptRead(context.attempts, (timeoutMs) =>
+      readDeclaration(context, this.#group.topic, { timeoutMs }),
+    );
+    this.#verifyAtMs = nowMs + DEFINITION_TTL_MS;
+    if (!declared || encodeLimits(declared) !== encodeLimits(limits)) this.forget();
+  }
+
   /** Call when the group in Redis has turned out to differ. */
   forget(): void {
     this.#host.storage.delete(DEFINITION_STORAGE_KEY);
   }
 
-  async #storeDefinition(): Promise<Group | null> {
+  #storeDefinition(): Promise<Group | null> {
+    this.#storing ??= this.#store().finally(() => {
+      this.#storing = undefined;
+    });
+    return this.#storing;
+  }
+
+  async #store(): Promise<Group | null> {
+    const host = this.#host;
     const { topic, group: name } = this.#group;
-    const { revision } = this.#declared;
-    if (!(await defineTopic(this.#host, topic, getTopicOptions(this.#declared)))) return null;
-    const predecessor = await this.#findPredecessor();
-    const putResult = await putGroup(
-      this.#host.createContext(),
-      topic,
-      name,
-      this.#definition,
-      revision,
-      { mode: "own", predecessor },
-    );
+    const declaration = this.#serializeDeclaration();
+    if (!(await defineTopic(host, topic, getTopicOptions(this.#declared)))) return null;
+    const { predecessors, sources, renamed, retired } = await this.#findStart();
+    const put = () =>
+      putGroup(host.createContext(), topic, name, this.#definition, this.#declared.revision, {
+        mode: "own",
+        predecessors: sources,
+        rereads: this.#declared.from === "earliest",
+      });
+    let putResult = await put();
+    if (putResult.kind === "too_many_groups" && (await this.#deleteOneOf(retired)))
+      putResult = await put();
     if (putResult.kind === "too_many_topics") return null;
     if (!("group" in putResult))
       throw new NotConfigured(
         `The group ${groupLabel(this.#group)} cannot be created: ${putResult.kind}. Delete an unused group of the topic.`,
       );
-    const stored = { declaration: this.#serializeDeclaration(), config: putResult.group.text };
-    this.#host.storage.put(DEFINITION_STORAGE_KEY, stored satisfies StoredDefinition);
+    const stored = { declaration, config: putResult.group.text };
+    host.storage.put(DEFINITION_STORAGE_KEY, stored satisfies StoredDefinition);
+    const { upgrade } = this.#lineage;
+    const declared = host.listDeclared();
+    host.lineage.save({ group: name, declared, heirs: [name], isActive: true, upgrade });
     this.#revision = putResult.group.revision;
+    this.#verifyAtMs = host.clock() + DEFINITION_TTL_MS;
+    if (putResult.hasInheritedPause) this.#reportInheritedPause(predecessors);
+    // If this fails, the next send wakes them.
+    if (renamed.length > 0) host.createContext().afterReply(() => host.objects.wake(renamed));
     return putResult.group;
+  }
+
+  get #lineage(): Lineage {
+    return this.#host.lineage.open(this.#group.group, this.#host.clock());
+  }
+
+  /**
+   * Finds the groups whose progress this one must copy (`sources`), and those that may be waiting for it to retire
+   * (`renamed`). It asks all groups that the code lacks, which thereby learn of this deployment.
+   */
+  async #findStart() {
+    const { topic, group: name } = this.#group;
+    const { objects } = this.#host;
+    const context = this.#host.createContext();
+    const stored = await attemptRead(context.attempts, (timeoutMs) =>
+      readTopicWithGroups(context, topic, { timeoutMs }),
+    );
+    const { groups = [], retired = [] } = stored ?? {};
+    const declared = this.#host.listDeclared();
+    const absent = await objects.describe(groups.filter((group) => !declared.includes(group)));
+    const candidates = new Map([...absent].filter(([group]) => !retired.includes(group)));
+    if ([...candidates.values()].some(({ lineage }) => lineage?.lacksSiblings)) {
+      const siblings = await objects.describe(groups.filter((group) => declared.includes(group)));
+      for (const entry of siblings) candidates.set(...entry);
+    }
+    const predecessors = findPredecessors(name, declared, candidates);
+    const lineage = this.#lineage;
+    const isLive = groups.includes(name) && !retired.includes(name);
+    const own = isLive && ownsBacklog(lineage) ? [name] : [];
+    const isCurrent = (isLive && lineage.isActive) || predecessors.length === 0;
+    const renamed = [...candidates]
+      .filter(([group, { lineage }]) => group !== name && lineage?.heirs.includes(name))
+      .map(([group]) => group);
+    return { predecessors, sources: isCurrent ? [] : [...own, ...predecessors], renamed, retired };
+  }
+
+  /** Makes room for a group by deleting a retired one that has no dead letters. Returns false if there is none. */
+  async #deleteOneOf(retired: readonly string[]): Promise<boolean> {
+    const { topic } = this.#group;
+    const stats = await readStats(this.#host.createContext(), topic);
+    const unused = retired.find((name) => !stats?.groups.some(({ group }) => group === name));
+    if (unused !== undefined) await deleteGroup(this.#host.createContext(), topic, unused);
+    return unused !== undefined;
+  }
+
+  #reportInheritedPause(predecessors: readonly string[]): void {
+    const { topic, group } = this.#group;
+    console.warn(
+      `The group ${groupLabel(this.#group)} is paused, because it has replaced ${predecessors.join(", ")} during a pause. Resume it, or pause it by its own name to end the alert.`,
+    );
+    const pause = { isPaused: true, isInherited: true, seenAtMs: this.#host.clock() } as const;
+    this.#host.createContext().note(topic, { kind: "paused", group, ...pause });
   }
 
   get #definition(): GroupDefinition {
     return { ...this.#declared, from: this.#declared.from ?? GROUP_DEFAULTS.from };
-  }
-
-  /** Returns the group that a new one replaces, as after a rename, unless the code says where it starts. */
-  async #findPredecessor(): Promise<string | undefined> {
-    if (this.#declared.from !== undefined) return undefined;
-    const context = this.#host.createContext();
-    const stored = await attemptRead(context.attempts, (timeoutMs) =>
-      readTopicWithGroups(context, this.#group.topic, { timeoutMs }),
-    );
-    if (stored === null || stored.groups.includes(this.#group.group)) return undefined;
-    const removed = await this.#host.findRemovedGroups(stored.groups);
-    if (removed.length <= 1) return removed[0];
-    throw new UnknownStart(
-      `The new group ${groupLabel(this.#group)} waits, because it could replace any of ${removed.join(", ")}. Delete all but the one whose work it continues, or set its from.`,
-    );
   }
 
   #serializeDeclaration(): string {
@@ -164,6 +248,7 @@ export class DeclaredGroup {
       maxLength,
       retentionMs,
       revision,
+      ...this.#host.listDeclared(),
     ].join();
   }
 
@@ -172,8 +257,13 @@ export class DeclaredGroup {
    */
   #getStoredConfig(): string | undefined {
     const stored = this.#host.storage.get<StoredDefinition>(DEFINITION_STORAGE_KEY);
-    return stored?.declaration === this.#serializeDeclaration() ? stored.config : undefined;
+    const isCurrent = stored?.declaration === this.#serializeDeclaration();
+    return isCurrent && this.#lineage.isActive ? stored.config : undefined;
   }
+}
+
+function toLimits({ maxLength, retentionMs }: Partial<TopicOptions> = {}): TopicLimits {
+  return { maxLength: maxLength ?? null, retentionMs: retentionMs ?? null };
 }
 
 /**
@@ -183,10 +273,11 @@ export class DeclaredGroup {
 async function defineTopic(
   host: DefinitionHost,
   name: string,
-  { partitions, maxLength, retentionMs, revision }: Partial<TopicOptions> = {},
+  options: Partial<TopicOptions> = {},
 ): Promise<boolean> {
+  const { partitions, revision = 0 } = options;
   const context = host.createContext();
-  const limits = { maxLength: maxLength ?? null, retentionMs: retentionMs ?? null };
+  const limits = toLimits(options);
   // Limits may be set elsewhere, so only those that a push consumer used to declare are removed.
   let putResult = hasLimits(limits)
     ? await putTopic(context, name, { ...limits, partitions }, revision, "own")

@@ -15,6 +15,7 @@ import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Deps, missingStore, type Stores } from "../../runtime/deps.ts";
 import { callNamedObject, objectBinding } from "../../runtime/durable-object-call.ts";
 import { groupsToWake, type TopicName } from "./registry.ts";
+import type { Descriptions } from "./succession.ts";
 
 export interface ConsumedGroup extends TopicName {
   readonly group: string;
@@ -127,7 +128,7 @@ export function isMonitorRemote({ isolate }: Deps): boolean {
 }
 
 /**
- * Makes later writes take care of the push groups that Redis has listed.
+ * Makes later writes take care of the push groups that Redis has listed, and lets those that were renamed retire.
  *
  * @throws NotConfigured if this Worker cannot reach the object of one
  */
@@ -137,24 +138,60 @@ export async function adoptPushGroups(
   source: TopicName,
   stored: readonly string[],
 ): Promise<void> {
-  const { running, removed, unknown } = await classifyGroups(deps, stores, source, stored);
+  const { running, removed, renamed, unknown } = await classifyGroups(deps, stores, source, stored);
   if (unknown.length > 0) {
     throw new NotConfigured(
       `This Worker cannot wake the group ${source.topic}.${unknown[0]}. Bind STREAM_MONITOR to the Worker that runs it (docs/guides/several-workers.md), or delete the group if none does.`,
     );
   }
   otherGroups(deps).set(objectName(deps, source), { running, removed }, deps.clock());
+  if (renamed.length > 0)
+    deps.afterReply((later) => groupObjects(() => deps, source, later).wake(renamed));
 }
 
-/** Returns those of the groups that once had a handler or webhook in this Worker, and no longer do. */
-export async function findRemovedGroups(
-  deps: Deps,
-  source: TopicName,
-  groups: readonly string[],
-): Promise<readonly string[]> {
-  const { running, removed } = await classifyGroups(deps, deps, source, groups);
-  // During a deployment, their objects may still run the old code.
-  return [...running, ...removed];
+/** Lets a group that a restore has brought back retire again, if its handler was renamed after the backup. */
+export function wakeRestoredGroup(deps: Deps, of: ConsumedGroup): void {
+  if (deps.isolate.objects(MONITOR_BINDING) === null) return;
+  deps.afterReply(async (stores) => {
+    const { renamed } = await classifyGroups(deps, stores, of, [of.group]);
+    await groupObjects(() => deps, of, stores).wake(renamed);
+  });
+}
+
+/** The objects of a topic's groups. */
+export interface GroupObjects {
+  describe(groups: readonly string[]): Promise<Descriptions>;
+  /** Makes those that have a handler or webhook store their group, and fetch. */
+  start(groups: readonly string[]): Promise<unknown>;
+  wake(groups: readonly string[]): Promise<unknown>;
+}
+
+/** @param createDeps called for each round of calls, whose deadline it sets unless there are `stores` */
+export function groupObjects(
+  createDeps: () => Deps,
+  { tenant, topic }: TopicName,
+  stores?: Stores,
+): GroupObjects {
+  const source = { tenant, topic };
+  const callEach = <Result>(
+    groups: readonly string[],
+    call: (stub: MonitorStub, group: string) => Promise<Result>,
+  ) => {
+    const deps = createDeps();
+    return Promise.all(
+      groups.map(async (group) => {
+        const name = `${objectName(deps, source)}/${group}`;
+        const result = await callObject(deps, stores ?? deps, name, (stub) => call(stub, group));
+        return [group, result] as const;
+      }),
+    );
+  };
+  return {
+    describe: async (groups) =>
+      new Map(await callEach(groups, (stub) => stub.describeConsumers(source))),
+    start: (groups) => callEach(groups, (stub, group) => stub.expect({ ...source, group }, 0)),
+    wake: (groups) => callEach(groups, (stub) => stub.wake()),
+  };
 }
 
 /** Asks the object of each group that this Worker's code does not declare. */
@@ -167,20 +204,17 @@ async function classifyGroups(
   const source = { tenant, topic };
   const declared = groupsToWake(deps.config, source);
   const undeclared = groups.filter((group) => !declared.includes(group));
-  const states = await Promise.all(
-    undeclared.map(async (group) => {
-      if (deps.isolate.objects(MONITOR_BINDING) === null) return "unknown";
-      const name = `${objectName(deps, source)}/${group}`;
-      const description = await callObject(deps, stores, name, (stub) =>
-        stub.describeConsumers(source),
-      );
-      if (description.declared.includes(group)) return "running";
-      return description.hasConsumed ? "removed" : "unknown";
-    }),
+  const descriptions = await groupObjects(() => deps, source, stores).describe(
+    deps.isolate.objects(MONITOR_BINDING) === null ? [] : undeclared,
   );
-  const having = (state: (typeof states)[number]) =>
-    undeclared.filter((_, index) => states[index] === state);
-  return { running: having("running"), removed: having("removed"), unknown: having("unknown") };
+  const running = undeclared.filter((group) => descriptions.get(group)?.declared.includes(group));
+  const stopped = undeclared.filter((group) => !running.includes(group));
+  return {
+    running,
+    removed: stopped.filter((group) => descriptions.get(group)?.hasConsumed),
+    renamed: stopped.filter((group) => descriptions.get(group)?.lineage?.heirs.length),
+    unknown: stopped.filter((group) => !descriptions.get(group)?.hasConsumed),
+  };
 }
 
 function otherGroups({ caches }: Deps) {

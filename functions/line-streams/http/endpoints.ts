@@ -56,7 +56,7 @@ export const PUT_TOPIC = {
     },
     201: { description: "The topic was created", schema: TopicResponse },
   },
-  problems: { 409: ["topic_differs", "same_revision", "too_many_topics"], ...STORE_PROBLEMS },
+  problems: { 409: ["topic_differs", "too_many_topics"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
 export const GET_TOPIC = {
@@ -141,7 +141,7 @@ export const PUT_GROUP = {
     201: { description: "The group was created", schema: GroupResponse },
   },
   problems: {
-    409: ["group_differs", "same_revision", "too_many_groups", "too_many_topics"],
+    409: ["group_differs", "too_many_groups", "too_many_topics"],
     ...STORE_PROBLEMS,
   },
 } as const satisfies EndpointSpec;

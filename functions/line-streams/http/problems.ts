@@ -3,25 +3,17 @@ import {
   GROUPS_MAX,
   type Group,
   type GroupDefinition,
-  type StoredGroup,
 } from "../../../shared/protocols/line-streams/group-config.ts";
 import {
   CONSUMERS_MAX,
   PARTITION_PENDING_MAX,
   PENDING_MAX,
 } from "../../../shared/protocols/line-streams/limits.ts";
-import {
-  limitDifferences,
-  type StoredTopic,
-  TOPICS_MAX,
-  type TopicLimits,
-} from "../../../shared/protocols/line-streams/topic-config.ts";
+import { TOPICS_MAX } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";
-import { SAME_REVISION, sameRevision } from "../../http/definition-revision.ts";
 import { defineProblems, type ProblemDetails } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
 import { PAYLOAD_BYTES_MAX } from "../../http/request/message.ts";
-import type { GroupName } from "../context.ts";
 import { BACKLOG_RETRY_MS, DELAYED_MESSAGES_MAX } from "../produce.ts";
 
 /** The problems specific to line-streams. */
@@ -79,7 +71,6 @@ export const reject = defineProblems({
     detail:
       "The group already exists with a different start position, which cannot change. Nothing was changed. Use the group's current `from`, or a new group name.",
   },
-  same_revision: SAME_REVISION,
   // @error too_many_topics: The tenant has reached its limit of topics. Delete one first.
   too_many_topics: {
     status: 409,
@@ -198,35 +189,6 @@ export const LARGE_BATCH: ProblemDetails = {
     { at: "body.messages", message: "must have at most maxLength messages for each partition" },
   ],
 };
-
-/** Details of `same_revision` for a group. */
-export function groupRevisionConflict(
-  name: GroupName,
-  present: StoredGroup,
-  requested: GroupDefinition,
-): ProblemDetails {
-  return sameRevision(
-    `group "${name.group}" of the topic "${name.topic}"`,
-    present,
-    describeDifferences(present, requested),
-  );
-}
-
-/** Details of `same_revision` for a topic. */
-export function topicRevisionConflict(
-  topic: string,
-  present: StoredTopic,
-  requested: TopicLimits,
-): ProblemDetails {
-  const errors = limitDifferences(present, requested).map((field) => ({
-    at: `body.${field}`,
-    message:
-      present[field] === null
-        ? "is not set on the topic, so omit it"
-        : `is ${present[field]} on the topic`,
-  }));
-  return sameRevision(`topic "${topic}"`, present, errors);
-}
 
 /** Returns an error for each field in which the group differs from the requested definition. */
 export function describeDifferences(present: Group, requested: GroupDefinition): FieldError[] {

@@ -50,6 +50,7 @@ for i = 6, first_mark - 1, 3 do
   redis.call('UNLINK', KEYS[i + 1], KEYS[i + 2])
 end
 -- pcall: deleting must succeed even if Redis is out of memory
-update_group_lists(redis.pcall, { unpack(KEYS, first_mark) }, group_name, { pushed = false, ordered = false })
+local lists = { pushed = false, ordered = false, retired = false }
+update_group_lists(redis.pcall, { unpack(KEYS, first_mark) }, group_name, lists)
 redis.pcall('SET', operation_key, '1', 'PXAT', result_until_ms)
 return { 'deleted' }

@@ -4,11 +4,13 @@ import {
   type StoredGroup,
   storedGroup,
 } from "../../../shared/protocols/line-streams/group-config.ts";
-import { withScan } from "../../../shared/protocols/line-streams/script-parts.ts";
+import { trimmingSource } from "../../../shared/protocols/line-streams/script-parts.ts";
 import { decodeStaleOrExpired, type StaleConfig } from "../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
+import { withReplacements } from "../../../shared/redis/replacements.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
 import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
+import definitionSource from "./definition.lua";
 import appendDueSource from "./delayed/append-due.lua";
 import deleteSource from "./delete-group.lua";
 import deliveriesSource from "./deliveries.lua";
@@ -16,8 +18,9 @@ import listsSource from "./group-lists.lua";
 import inheritSource from "./inherit.lua";
 import putSource from "./put-group.lua";
 import removeIdleSource from "./remove-idle-consumers.lua";
+import retireSource from "./retire-group.lua";
 
-/** `keep` leaves an existing group unchanged. `own` is for a push consumer, whose settings always apply. */
+/** `keep` leaves an existing group unchanged. `own` is for a push consumer, whose settings apply whatever the revision. */
 export type PutGroupMode = "change" | "keep" | "own";
 
 /** Creates a group, or changes its settings. */
@@ -40,16 +43,20 @@ export const runPutGroup = defineScript<
     expiresAtMs: number,
     resultUntilMs: number,
     groupsMax: number,
-    definitionRevision: number,
+    definitionRevision: number | "",
     sinceMs: number,
     mode: PutGroupMode,
     mayEndEarly: number,
-    predecessor: string,
     heir: string,
+    rereads: number,
+    ...predecessors: string[],
   ],
   | {
-      readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";
+      readonly kind: "created" | "changed" | "unchanged" | "differs";
+      /** How many times in a row this declaration and the one that it has replaced have alternated. */
+      readonly replacements?: number;
       readonly group: StoredGroup;
+      readonly hasInheritedPause?: boolean;
     }
   | { readonly kind: "too_many_groups" }
   | { readonly kind: "cut_short" }
@@ -57,12 +64,19 @@ export const runPutGroup = defineScript<
   | Expired
 >(
   withClock(
-    withScan(
-      joinedSource(appendDueSource, deliveriesSource, inheritSource, listsSource, putSource),
+    withReplacements(
+      trimmingSource(
+        appendDueSource,
+        definitionSource,
+        deliveriesSource,
+        inheritSource,
+        listsSource,
+        putSource,
+      ),
     ),
   ),
   (reply) => {
-    const [kind, definitionRevision, config] = list(reply);
+    const [kind, definitionRevision, replacements, hasInheritedPause, config] = list(reply);
     switch (kind) {
       case "too_many":
         return { kind: "too_many_groups" };
@@ -72,16 +86,34 @@ export const runPutGroup = defineScript<
       case "changed":
       case "unchanged":
       case "differs":
-      case "same_revision":
         return {
           kind,
           group: storedGroup(parseGroup(text(config)), integer(definitionRevision)),
+          ...(integer(replacements) > 0 && { replacements: integer(replacements) }),
+          ...(integer(hasInheritedPause) === 1 && { hasInheritedPause: true }),
         };
       default:
         return decodeStaleOrExpired(reply);
     }
   },
 );
+
+/** Retires a group that has successors. */
+export const runRetireGroup = defineScript<
+  [operation: string, topic: string, group: string, ...rest: string[]],
+  [
+    group: string,
+    name: string,
+    expiresAtMs: number,
+    resultUntilMs: number,
+    consumer: string,
+    ...successors: string[],
+  ],
+  { readonly kind: "retired" | "needed" } | StaleConfig | Expired
+>(withClock(joinedSource(listsSource, retireSource)), (reply) => {
+  const [kind] = list(reply);
+  return kind === "retired" || kind === "needed" ? { kind } : decodeStaleOrExpired(reply);
+});
 
 /** Removes consumers that hold no message. */
 export const runRemoveIdle = defineScript<

@@ -8,6 +8,7 @@
 -- Expired messages are left until the oldest is overdue by a tenth of the retention. They are then trimmed in batches,
 -- unless the topic's maintenance has got to them first, so that few sends pay for it, even in cold isolates.
 --
+-- Needs from produce.lua: is_retired
 -- Needs from scan.lua: scan
 -- Needs from trim-floor.lua: find_trim_floor, names_at_floor, next_id, parse_id
 -- Needs from trim-expired.lua: trim_expired
@@ -17,7 +18,7 @@ local function trim(stream, length, count, now, limits)
   local needed = math.min(length + count - limits.length_max, limits.trim_max)
   local first, floor, groups
   if needed > 0 then
-    floor, groups = find_trim_floor(stream)
+    floor, groups = find_trim_floor(stream, is_retired)
     local oldest = scan(stream, '-', floor and '(' .. floor or '+', needed, count)
     if oldest.last_id then
       redis.call('XTRIM', stream, 'MINID', '=', next_id(oldest.last_id))
@@ -36,7 +37,7 @@ local function trim(stream, length, count, now, limits)
     return due_in_ms
   end
   if not groups then
-    floor = find_trim_floor(stream)
+    floor = find_trim_floor(stream, is_retired)
   end
   local _, has_more = trim_expired(stream, first, length, cutoff_ms, floor)
   return has_more and 0 or slack_ms

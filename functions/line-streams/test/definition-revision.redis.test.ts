@@ -54,25 +54,27 @@ describe("definitions of a group with revisions", () => {
   it("end with the highest revision when they are concurrent", async ({ expect }) => {
     const puts = await Promise.all(ORDERS.flat().map((n) => put({ maxDeliveries: n }, n)));
     expect(puts.filter(({ kind }) => kind === "created")).toHaveLength(1);
-    expect(puts.filter(({ kind }) => kind === "same_revision")).toEqual([]);
     expect(await read()).toMatchObject({ maxDeliveries: 10, definitionRevision: 10 });
   });
 
-  it("change nothing if their revision equals the stored one", async ({ expect }) => {
+  it("apply whenever they differ, unless both name a revision and theirs is lower", async ({
+    expect,
+  }) => {
     await put({}, 2);
-    const group = await read();
-    expect(await put({}, 2)).toMatchObject({ kind: "unchanged", group });
-    expect(await put({ ordered: true }, 2)).toMatchObject({ kind: "same_revision", group });
-    expect(await read()).toEqual(group);
+    expect(await put({}, 2)).toMatchObject({ kind: "unchanged" });
+    expect(await put({ ordered: true }, 2)).toMatchObject({ kind: "changed", replacements: 1 });
+    expect(await put({}, 0)).toMatchObject({ kind: "changed", replacements: 2 });
+    expect(await read()).not.toHaveProperty("definitionRevision");
   });
 
   it("are rejected for a different start position, unless they are older", async ({ expect }) => {
     await put({}, 2);
-    const group = await read();
+    const group = { from: "earliest", definitionRevision: 2 };
+    const before = await read();
     expect(await put({ from: "latest" }, 1)).toMatchObject({ kind: "unchanged", group });
     expect(await put({ from: "latest" }, 2)).toMatchObject({ kind: "differs", group });
     expect(await put({ from: "latest" }, 3)).toMatchObject({ kind: "differs", group });
-    expect(await read()).toEqual(group);
+    expect(await read()).toEqual(before);
   });
 
   it("do not undo a change that was made without a revision", async ({ expect }) => {
@@ -115,7 +117,7 @@ describe("a group of an earlier version", () => {
     expect(before).not.toHaveProperty("definitionRevision");
     expect(before?.text).toMatch(/^1 \S+ \d+ 1 earliest 60000 3 0$/);
     expect(await put({}, 1)).toMatchObject({ kind: "unchanged" });
-    expect(await read()).toEqual({ ...before, definitionRevision: 1 });
+    expect(await read()).toEqual({ ...before, definitionRevision: 1, declared: USUAL });
     expect(await calls.settle(topic, held, ACK)).toEqual(["ok"]);
     expect(formatDeliveries(await calls.take(topic))).toEqual(["b 1"]);
   });

@@ -95,7 +95,7 @@ const PLANTED: Readonly<Record<string, Planted>> = {
   },
   "trims past a pending message": {
     script: "produce-trim.lua",
-    right: "floor, groups = find_trim_floor(stream)",
+    right: "floor, groups = find_trim_floor(stream, is_retired)",
     wrong: "floor, groups = nil, {}",
     options: { maxLength: 20 },
     caught: /was never delivered|no dead letter/,

@@ -221,10 +221,6 @@ interface HasRevision {
   readonly definitionRevision?: number | undefined;
 }
 
-/** Whether an application has increased the revision of a policy or group since the backup. Revisions start at 1. */
-export const hasNewerRevision = (stored: HasRevision | null, line: HasRevision): boolean =>
-  (stored?.definitionRevision ?? 0) > (line.definitionRevision ?? 1);
-
 interface Declared extends HasRevision {
   /** The settings that code declared last. */
   readonly declared?: object | undefined;

@@ -15,4 +15,22 @@ export interface ConsumersDescription {
   readonly declared: readonly string[];
   /** Whether this is the object of a group that has, or once had, a handler or webhook. */
   readonly hasConsumed: boolean;
+  readonly lineage?: Lineage | undefined;
+}
+
+/** What a group's object knows about the renames of its handler (`durable-objects/line-streams/lineage.ts`). */
+export interface Lineage {
+  readonly group: string;
+  /** The topic's groups in the code that the object saw last. */
+  readonly declared: readonly string[];
+  /** Those that do the group's work. Until it leaves the code, that is the group itself. */
+  readonly heirs: readonly string[];
+  /** Whether the object has stored the group in Redis, and has not seen code without it since. */
+  readonly isActive: boolean;
+  /** The heirs have taken over. */
+  readonly isRetired?: true;
+  /** The group was last active before format 23, so `heirs` also lists the groups that were declared beside it. */
+  readonly lacksSiblings?: true;
+  /** When an object from before format 23 was upgraded, and the end of its last announcement until then. */
+  readonly upgrade?: { readonly atMs: number; readonly announcedUntilMs: number } | undefined;
 }

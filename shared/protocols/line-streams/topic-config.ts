@@ -126,10 +126,6 @@ export function hasDefaultRetention(topic: Topic): boolean {
   return !hasLimits(topic) && topic.revision.startsWith(DEFAULT_RETENTION_MARK);
 }
 
-export function limitDifferences(a: TopicLimits, b: TopicLimits): (keyof TopicLimits)[] {
-  return (["maxLength", "retentionMs"] as const).filter((field) => a[field] !== b[field]);
-}
-
 export function listPartitions({ partitions }: Pick<TopicDefinition, "partitions">): number[] {
   return Array.from({ length: partitions }, (_, partition) => partition);
 }

@@ -21,15 +21,18 @@ local function next_id(id)
 end
 
 -- Returns the lowest id that some group has not acknowledged yet, or nil if there are no groups. Also returns the
--- groups, each with its own `floor`.
-local function find_trim_floor(stream)
+-- groups, each with its own `floor`. Those whose name satisfies `is_retired` do not count.
+local function find_trim_floor(stream, is_retired)
   local floor
-  local groups = list_groups(redis.call('XINFO', 'GROUPS', stream))
-  for _, group in ipairs(groups) do
-    group.floor = group.pending > 0 and redis.call('XPENDING', stream, group.name)[2]
-      or next_id(group['last-delivered-id'])
-    if not floor or is_before(group.floor, floor) then
-      floor = group.floor
+  local groups = {}
+  for _, group in ipairs(list_groups(redis.call('XINFO', 'GROUPS', stream))) do
+    if not is_retired(group.name) then
+      groups[#groups + 1] = group
+      group.floor = group.pending > 0 and redis.call('XPENDING', stream, group.name)[2]
+        or next_id(group['last-delivered-id'])
+      if not floor or is_before(group.floor, floor) then
+        floor = group.floor
+      end
     end
   end
   return floor, groups

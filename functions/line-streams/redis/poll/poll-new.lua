@@ -34,14 +34,15 @@ local function read_streams(poll, batch, partitions, stream_count, count)
   return entries_by_stream
 end
 
--- Adds entries to the batch, except those that another group has redriven. Returns how many it skipped.
+-- Adds entries to the batch, except those that another group has redriven, unless that is a predecessor. Returns how
+-- many it skipped.
 local function claim_entries(poll, batch, partition, entries)
   local skipped = 0
   for _, entry in ipairs(entries) do
     local message = decode_message(entry)
     local is_ours = (message.group_name or poll.group_name) == poll.group_name
       and (message.group_revision or poll.group_revision) == poll.group_revision
-    if is_ours then
+    if is_ours or string.find(poll.inherited_revisions, ' ' .. (message.group_revision or '?') .. ' ', 1, true) then
       add_to_batch(poll, batch, partition, message)
       table.insert(partition.new_ids, message.id)
       batch.capacity = batch.capacity - 1

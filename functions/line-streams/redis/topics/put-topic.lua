@@ -7,7 +7,7 @@
 -- KEYS[4..5]  delayed, messages; see ../delayed/append-due.lua. A deleted topic may have left them behind
 -- KEYS[6]     topic (hash, no TTL): `config`, and `g <group>` for each group
 -- KEYS[7..]   marks (hashes, no TTL), one per partition: a copy of `config` for producers. The first also has
---             `defined`, `declared` and `owned`
+--             `defined`, `declared`, `history` and `owned`
 -- ARGV[1]     topic name
 -- ARGV[2]     revision, chosen by the caller
 -- ARGV[3]     number of partitions
@@ -17,14 +17,15 @@
 -- ARGV[7]     topics_max
 -- ARGV[8]     'keep' to leave an existing topic unchanged; 'limits' to accept a different partition count, provided
 --             that the limits are unchanged; 'release' to replace only limits that a push consumer owns
--- ARGV[9]     revision of the definition, or 0 to neither compare nor change the stored one
--- ARGV[10]    '1' for a push consumer, whose limits and revision always replace the stored ones
+-- ARGV[9]     revision of a declaration, which is 0 if it names none, or '' for an operator's change
+-- ARGV[10]    '1' for the declaration of a push consumer
 --
--- Returns { 'created' | 'changed' | 'unchanged' | 'differs' | 'same_revision', revision of its definition or 0,
---   config } or { 'too_many' }; or, without any change, { 'expired', now }.
+-- Returns { 'created' | 'changed' | 'unchanged' | 'differs', revision of its definition or 0, replacements, config } or
+--   { 'too_many' }; or, without any change, { 'expired', now }.
 -- Retry: returns the stored result, so a late duplicate does not undo a later change.
 --
 -- Needs from clock.lua: now_ms
+-- Needs from definition.lua: apply_definition, is_superseded, read_definition
 
 local operation_key = KEYS[1]
 local topics_key = KEYS[2]
@@ -41,13 +42,11 @@ local expires_at_ms = tonumber(ARGV[5])
 local result_until_ms = ARGV[6]
 local topics_max = tonumber(ARGV[7])
 local mode = ARGV[8]
-local requested_text = ARGV[9]
-local requested_revision = tonumber(requested_text)
-local is_own = ARGV[10] == '1'
+local request = { settings = limits, revision = ARGV[9] ~= '' and ARGV[9], is_own = ARGV[10] == '1' }
 
 local recorded = redis.call('GET', operation_key)
 if recorded then
-  return { string.match(recorded, '^(%S+) (%d+) (.*)$') }
+  return { string.match(recorded, '^(%S+) (%d+) (%d+) (.*)$') }
 end
 local now = now_ms()
 if now > expires_at_ms then
@@ -55,40 +54,34 @@ if now > expires_at_ms then
 end
 
 local config = redis.call('HGET', topic_key, 'config')
-local defined = config and redis.call('HMGET', first_mark_key, 'defined', 'declared', 'owned') or {}
-local defined_revision = defined[1] or '0'
-local declared = defined[2] or ''
-local was_owned = defined[3]
-if mode == 'release' and not was_owned then
-  mode = 'keep'
-end
-local is_newer = is_own or mode == 'release' or requested_revision > tonumber(defined_revision)
-local result = 'unchanged'
+local stored = config and read_definition(first_mark_key) or { revision = request.revision or '0' }
+local result, fields, replacements = 'unchanged', {}, 0
+local has_applied = true
 if config then
   local head, old_partitions, old_limits = string.match(config, '^(1 %S+ %S+) (%S+) (.*)$')
-  -- Removing limits takes a higher revision, so a first one without limits leaves them, their revision and their owner.
-  if requested_revision == 1 and limits == '- -' and old_limits ~= limits then
-    limits, is_newer, was_owned = old_limits, false, false
-  elseif requested_revision == 1 and defined_revision == '1' and old_limits == '- -' and declared == '' then
-    -- Nor does it block limits that arrive after it, unless the topic retains all messages (topic-config.ts).
-    is_newer = is_newer or string.sub(head, 3, 3) == '.'
+  local is_kept = mode == 'keep' or mode == 'release' and not stored.owned or is_superseded(stored, request)
+  -- A sender that declares no limits removes only those of a sender, not those of a push consumer or an operator.
+  if request.revision and limits == '- -' and mode ~= 'release' then
+    has_applied = not stored.owned and (stored.declared or stored.revision ~= '0' or old_limits == limits)
   end
-  if mode == 'keep' or not is_newer and requested_revision > 0 and requested_revision < tonumber(defined_revision) then
-    result = 'unchanged'
-  elseif old_partitions ~= partitions and (mode ~= 'limits' or old_limits ~= limits) then
-    result = 'differs'
-  elseif old_limits ~= limits and requested_revision > 0 and not is_newer then
-    result = declared == limits and 'unchanged' or 'same_revision'
-  elseif old_limits ~= limits then
-    if requested_revision == 0 and defined_revision ~= '0' and declared == '' then
-      redis.call('HSET', first_mark_key, 'declared', old_limits)
-    end
-    result, config = 'changed', table.concat({ head, old_partitions, limits }, ' ')
+  local revision_before = stored.revision
+  local new_limits = old_limits
+  if has_applied and not is_kept then
+    new_limits, fields, replacements = apply_definition(stored, old_limits, request, now)
+  end
+  if is_kept then
+    has_applied = false
+  elseif old_partitions ~= partitions and (mode ~= 'limits' or new_limits ~= old_limits) then
+    result, fields, replacements, has_applied = 'differs', {}, 0, false
+    stored.revision = revision_before
+  elseif new_limits ~= old_limits then
+    result, config = 'changed', table.concat({ head, old_partitions, new_limits }, ' ')
   end
 elseif redis.call('SCARD', topics_key) >= topics_max then
   return { 'too_many', '' }
 else
   result, config = 'created', table.concat({ '1', revision, string.format('%.0f', now), partitions, limits }, ' ')
+  fields = request.revision and { 'defined', request.revision, 'declared', limits } or {}
 end
 if result == 'created' then
   redis.call('UNLINK', delayed_key, messages_key)
@@ -103,16 +96,16 @@ if result == 'created' then
   redis.pcall('SADD', topics_key, topic_name)
   redis.pcall('ZADD', names_key, 0, topic_name)
 end
--- Written after the limits: if only the revision were stored, a retry would be rejected.
-if is_newer and result ~= 'differs' then
-  redis.call('HSET', first_mark_key, 'defined', requested_text, 'declared', '')
-  defined_revision = requested_text
+-- Written after the limits: if only the declaration were stored, a retry would take the old ones for an operator's.
+if #fields > 0 then
+  redis.call('HSET', first_mark_key, unpack(fields))
 end
--- A caller that stores the same limits also relies on them, so they are no longer the push consumer's to remove.
-if is_own and result ~= 'differs' then
+-- A sender that declares limits relies on them, so they are no longer the push consumer's to remove.
+if has_applied and request.is_own and not stored.owned then
   redis.call('HSET', first_mark_key, 'owned', 1)
-elseif was_owned and mode ~= 'keep' and (result == 'changed' or result == 'unchanged') then
+elseif has_applied and request.revision and not request.is_own and stored.owned then
   redis.call('HDEL', first_mark_key, 'owned')
 end
-redis.pcall('SET', operation_key, result .. ' ' .. defined_revision .. ' ' .. config, 'PXAT', result_until_ms)
-return { result, defined_revision, config }
+local reply = { result, stored.revision, string.format('%d', replacements), config }
+redis.pcall('SET', operation_key, table.concat(reply, ' '), 'PXAT', result_until_ms)
+return reply

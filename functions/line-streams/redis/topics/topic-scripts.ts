@@ -6,8 +6,10 @@ import {
 } from "../../../../shared/protocols/line-streams/topic-config.ts";
 import { decodeStaleOrExpired, type StaleConfig } from "../../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../../shared/redis/clock.ts";
+import { withReplacements } from "../../../../shared/redis/replacements.ts";
 import { expired, integer, list, MalformedReply, text } from "../../../../shared/redis/reply.ts";
-import { defineScript } from "../../../../shared/redis/script.ts";
+import { defineScript, joinedSource } from "../../../../shared/redis/script.ts";
+import definitionSource from "../definition.lua";
 import deleteSource from "./delete-topic.lua";
 import indexSource from "./index-topics.lua";
 import listSource from "./list-topics.lua";
@@ -15,7 +17,9 @@ import putSource from "./put-topic.lua";
 
 export type PutTopicResult =
   | {
-      readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";
+      readonly kind: "created" | "changed" | "unchanged" | "differs";
+      /** How many times in a row this declaration and the one that it has replaced have alternated. */
+      readonly replacements?: number;
       readonly topic: StoredTopic;
     }
   | { readonly kind: "too_many_topics" };
@@ -46,12 +50,12 @@ export const runPutTopic = defineScript<
     resultUntilMs: number,
     topicsMax: number,
     mode: PutMode,
-    definitionRevision: number,
+    definitionRevision: number | "",
     isOwn: number,
   ],
   PutTopicResult | Expired
->(withClock(putSource), (reply) => {
-  const [kind, definitionRevision, config] = list(reply);
+>(withClock(withReplacements(joinedSource(definitionSource, putSource))), (reply) => {
+  const [kind, definitionRevision, replacements, config] = list(reply);
   switch (kind) {
     case "too_many":
       return { kind: "too_many_topics" };
@@ -59,8 +63,11 @@ export const runPutTopic = defineScript<
     case "changed":
     case "unchanged":
     case "differs":
-    case "same_revision":
-      return { kind, topic: storedTopic(parseTopic(text(config)), integer(definitionRevision)) };
+      return {
+        kind,
+        topic: storedTopic(parseTopic(text(config)), integer(definitionRevision)),
+        ...(integer(replacements) > 0 && { replacements: integer(replacements) }),
+      };
     default:
       return expired(reply);
   }

@@ -138,17 +138,10 @@ describe("a new group", () => {
       await until(async () => handled.length >= 2 && (await statsOf("renamed"))?.pending === 0);
       expect(handled.sort()).toEqual(["new 1", "retried 2"]);
       expect(await statsOf("renamed")).toMatchObject({ lag: 0, consumers: [{ pending: 0 }] });
-      expect(await statsOf("g")).toMatchObject({ lag: 1, pending: 1 });
+      await until(async () => (await statsOf("g")) === undefined);
+      expect(warningsOf(old)).toEqual([]);
     },
   );
-
-  it("stays paused if the removed one was", async ({ expect }) => {
-    const { old, handle, statsOf } = await withHistory();
-    await old.topic.group("g").pause();
-    await deploy(old, { renamed: handle });
-    await old.topic.send("new");
-    expect((await statsOf("renamed"))?.pausedAt).toBe((await statsOf("g"))?.pausedAt ?? 0);
-  });
 
   it.for(["with `from`", "beside the others"])("gets all messages %s", async (kind, { expect }) => {
     const { old, handled, handle } = await withHistory();
@@ -159,28 +152,6 @@ describe("a new group", () => {
     );
     await old.topic.send("new");
     await expect.poll(() => handled.sort()).toEqual(["after 1", "before 1", "new 1", "retried 1"]);
-  });
-
-  it("waits while it could replace several, and loses no message", async ({ expect }) => {
-    const errors = spyOnLog("error").mockImplementation(() => {});
-    const { old, handled, handle, statsOf } = await withHistory();
-    await deploy(old, { g() {}, other() {} });
-    await old.topic.send("both");
-    await until(async () => {
-      const { lag, pending } = (await statsOf("other")) ?? {};
-      return lag === 0 && pending === 0;
-    });
-    await deploy(old, { renamed: handle });
-    await runInDurableObject(
-      env.STREAM_MONITOR.getByName(`${env.INSTANCE}/test/${old.name}/other`),
-      (_, state) => state.abort(),
-    ).catch(() => {});
-    await old.topic.send("waiting");
-    await until(() => errors.mock.calls.join().includes("could replace any of g, other"));
-    expect(await statsOf("renamed")).toBeUndefined();
-    await old.topic.group("g").destroy();
-    await old.topic.send("new");
-    await expect.poll(() => handled.sort()).toEqual(["new 1", "waiting 1"]);
   });
 });
 

@@ -7,10 +7,11 @@
  *     {"topic":"orders","group":"mails","from":"earliest","visibilityMs":60000,"maxDeliveries":5}
  *
  * A topic with neither a limit nor `isRetentionDefault` retains all messages, as those from before format 22 do.
- * `declared` has the settings of `definitionRevision`, if an operator has changed them.
+ * `declared` has the settings that code has declared last. The others differ from them after an operator's change.
  * A group from `latest` also has its `createdAt`, because it must receive every message published since then.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import * as z from "zod";
 import type { Operations } from "../../../../shared/client/index.ts";
 import { LENGTH_MAX } from "../../../../shared/protocols/line-streams/limits.ts";
@@ -21,7 +22,7 @@ import {
   EntryRejectedError,
   getRejection,
   getStored,
-  hasNewerRevision,
+  isRedeclared,
   type PatternAdapter,
   putDefinition,
   ServiceFailed,
@@ -56,7 +57,8 @@ type DefinitionLine = z.infer<typeof lineSchema>;
 function settingsOf(line: DefinitionLine): object {
   const { topic, group, definitionRevision, declared, isRetentionDefault, createdAt, ...rest } =
     line;
-  return rest;
+  const { isManaged, ...settings } = rest;
+  return settings;
 }
 
 export const createTopicsAdapter = (
@@ -121,17 +123,20 @@ async function exportTopic(
   const limits = isRetentionDefault ? { isRetentionDefault } : toLimits(stored.data);
   const line = { topic, partitions, ...limits, definitionRevision };
   const lines = [JSON.stringify({ ...line, declared: declared && toLimits(declared) })];
-  for (const { group } of stats.data?.groups ?? []) {
+  for (const { group, isReplaced } of stats.data?.groups ?? []) {
+    if (isReplaced) continue;
     const route = "GET /line-streams/topics/{topic}/groups/{group}";
     const { data, error } = await client.request(route, { path: { topic, group } });
     if (getRejection(error) !== null || data === undefined) continue;
     const createdAt = data.from === "latest" ? data.createdAt : undefined;
-    lines.push(JSON.stringify({ ...data, createdAt }));
+    lines.push(JSON.stringify({ ...data, createdAt, isManaged: undefined }));
   }
   return lines;
 }
 
-const toLimits = (stored: { maxLength: number | null; retentionMs: number | null }) => ({
+const toLimits = (
+  stored: Partial<Record<"maxLength" | "retentionMs", number | null | undefined>>,
+) => ({
   maxLength: stored.maxLength ?? undefined,
   retentionMs: stored.retentionMs ?? undefined,
 });
@@ -165,11 +170,23 @@ async function putTopic(
     await client.request("GET /line-streams/topics/{topic}", { path }),
     adapterOptions,
   );
-  if (isBackup && hasNewerRevision(stored, line)) {
-    log?.(`The topic ${topic} has a higher revision than in the backup, and keeps its settings.`);
-    adapterOptions.onKept?.(1);
+  const declared = stored?.declared && toLimits(stored.declared);
+  if (
+    isBackup &&
+    stored &&
+    (stored.isManaged || isRedeclared({ ...stored, declared }, line, wanted))
+  ) {
+    if (
+      !isDeepStrictEqual(toLimits(stored), toLimits(wanted)) &&
+      !(stored.isRetentionDefault && line.isRetentionDefault)
+    ) {
+      log?.(`The topic ${topic} is defined in code, and keeps its settings.`);
+      adapterOptions.onKept?.(1);
+    }
     return null;
   }
+  // In the form of the backup, which omits a limit that is not set.
+  const live = stored && { ...stored, declared: declared && JSON.parse(JSON.stringify(declared)) };
   // A publish may have created the topic already. Changing its partition count would reorder its messages.
   if (stored !== null && (wanted.partitions ?? stored.partitions) !== stored.partitions) {
     log?.(
@@ -185,13 +202,13 @@ async function putTopic(
       query: { ...query, ...(retainsAll && { retainAll: "true" }) },
     });
   if (!retainsAll || stored === null || !hasLimits(stored)) {
-    const { data, error } = await putDefinition(line, stored, wanted, put);
+    const { data, error } = await putDefinition(line, live, wanted, put);
     // A send may have created the topic since it was read.
     if (!retainsAll || !data?.isRetentionDefault) return getRejection(error);
   }
   // Once a send has recreated the topic, only a `maxLength` turns off its default retention.
   const unlimited = { maxLength: LENGTH_MAX };
-  const { error } = await putDefinition({ declared: {}, ...line }, stored, unlimited, put);
+  const { error } = await putDefinition({ declared: {}, ...line }, live, unlimited, put);
   return getRejection(error);
 }
 
@@ -211,6 +228,17 @@ const findConflict = (stored: object | null, wanted: DefinitionLine): string | n
   stored &&
   describeConflict(`The group ${wanted.topic}/${wanted.group}`, ["from"], { stored, wanted });
 
+const GROUP_SETTINGS = ["visibilityMs", "maxDeliveries", "ordered"] as const;
+
+/** Leaves out `from`, which is no reason to keep a group's other settings. */
+const toSettings = ({
+  definitionRevision,
+  declared,
+}: Pick<DefinitionLine, "definitionRevision" | "declared">) => ({
+  definitionRevision,
+  declared: declared && Object.fromEntries(GROUP_SETTINGS.map((field) => [field, declared[field]])),
+});
+
 async function putGroup(
   client: TargetClient,
   line: DefinitionLine,
@@ -218,16 +246,19 @@ async function putGroup(
 ) {
   const { isBackup, log } = adapterOptions;
   const stored = await loadGroup(client, line, adapterOptions);
+  // A PUT would put the group of a renamed handler back into use.
+  if (stored?.isReplaced) return null;
   const conflict = findConflict(stored, line);
   if (conflict !== null) log?.(conflict);
-  const isNewer = isBackup && hasNewerRevision(stored, line);
-  if (isNewer) {
+  const isKept =
+    isBackup &&
+    stored !== null &&
+    (stored.isManaged || isRedeclared(toSettings(stored), toSettings(line), settingsOf(line)));
+  if (isKept && GROUP_SETTINGS.some((field) => field in line && line[field] !== stored[field])) {
     adapterOptions.onKept?.(1);
-    log?.(
-      `The group ${line.topic}/${line.group} has a higher revision than in the backup, and keeps its settings.`,
-    );
+    log?.(`The group ${line.topic}/${line.group} is defined in code, and keeps its settings.`);
   }
-  const wanted = (isNewer && stored) || line;
+  const wanted = isKept ? stored : line;
   const { topic, group = "" } = wanted;
   const toBody = (settings: object) =>
     ({ ...settings, ...(stored && { from: stored.from }) }) as GroupBody;

@@ -49,6 +49,8 @@ export const NOT_REACHED: readonly string[] = [
   // These scripts repair data that an earlier version wrote.
   ...inFolder(QUORUM, "repair-indexes"),
   ...inFolder(STREAMS, "topics/index-topics"),
+  // This script needs a deployment that renames a handler.
+  ...inFolder(STREAMS, "retire-group"),
   // This script needs a group with 1,000 consumers.
   ...inFolder(STREAMS, "remove-idle-consumers"),
 ];
