@@ -288,7 +288,7 @@ const RULES: readonly Rule[] = [
   },
   {
     name: "install scripts of dependencies are allowed or denied by name",
-    reason: "npm 12 silently skips unlisted scripts, and the first command then cannot find node",
+    reason: "npm 12 silently skips unlisted scripts, so a package may lack its binary",
     broken: (files) => {
       const textOf = (name: string) => files.find(({ path }) => path === name)?.text ?? "{}";
       const { allowScripts = {} } = JSON.parse(textOf("package.json"));

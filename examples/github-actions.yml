@@ -13,12 +13,6 @@ jobs:
         with:
           node-version: 26
           cache: npm
-      # What the first command installs.
-      - uses: actions/cache@v4
-        with:
-          path: ~/.cache/edge-kv-patterns
-          key: edge-kv-patterns-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('package-lock.json') }}
-          restore-keys: edge-kv-patterns-${{ runner.os }}-${{ runner.arch }}-
       - run: command -v redis-server || (sudo apt-get update && sudo apt-get install -y redis-server)
       - run: npm ci
       # With --no, npx takes the package of your project, and never downloads one of this name.

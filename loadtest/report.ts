@@ -1,6 +1,6 @@
 /**
  * @module
- * `npx node loadtest/report.ts <run.json>`: regenerates a run's report. The same run always gives the same bytes.
+ * `node loadtest/report.ts <run.json>`: regenerates a run's report. The same run always gives the same bytes.
  * `docs/lab.md` explains how to read the figures.
  */
 import { existsSync } from "node:fs";

@@ -43,6 +43,7 @@ import { chooseGenerator } from "./runner/generators/choose.ts";
 import { fingerprint } from "./runner/machine-info.ts";
 import {
   keepAvailable,
+  keepAvailableLocally,
   measureNetworkMs,
   requireReachable,
   type Selection,
@@ -219,17 +220,16 @@ async function prepare({ options, earlier }: Job, discover: Discover, log: Log) 
   // Scenarios start their own stacks.
   if (options.tiers.length > 0)
     await requireHealthyStack(target === null ? readStack(options.data) : target.stack());
-  if (target === null) return planFor(wanted);
+  const availability = { areNamed: options.patterns !== null, log };
+  if (target === null)
+    return planFor(keepAvailableLocally(wanted, readStack(options.data), availability));
   if (
     isRemote &&
     !confirmCost(sessionsToMeasure(planFor(wanted).plan, earlier), target, options, log)
   )
     return null;
   await requireReachable(target, { isAdmin: journeys.some(({ meta }) => meta.needsAdmin) });
-  const available = await keepAvailable(wanted, target, {
-    areNamed: options.patterns !== null,
-    log,
-  });
+  const available = await keepAvailable(wanted, target, availability);
   const roundTripMs = await measureNetworkMs(target);
   // The limit of a resumed run already includes the network.
   const networkMs = options.isLimitGiven || earlier !== null ? 0 : roundTripMs;

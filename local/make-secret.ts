@@ -1,6 +1,6 @@
 /**
  * @module
- * Generates the value of a secret: `npx node local/make-secret.ts API_KEYS | npx wrangler secret put API_KEYS`. The
+ * Generates the value of a secret: `node local/make-secret.ts API_KEYS | npx wrangler secret put API_KEYS`. The
  * value goes to stdout. The API key itself goes to stderr and is not stored anywhere, since the value holds only its
  * hash. A piped value is also shown on stderr, because Cloudflare never shows it again and the next change needs it.
  * A signing secret is shown only on a terminal, so that it stays out of CI logs.

@@ -30,10 +30,9 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      # The oldest version that can set up a clone. npm install brings Node 26, which the project runs on.
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
           cache: npm
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends redis-server
       - run: npm install

@@ -15,7 +15,7 @@ import { OptionError } from "../plan/options.ts";
 export interface Stores {
   readonly key: string;
   readonly redis: { readonly main: { readonly url: string; readonly token: string } };
-  readonly postgres: { readonly url: string };
+  readonly postgres: { readonly url: string } | null;
 }
 
 export interface Version {
@@ -75,7 +75,7 @@ export async function startWorker(
     INSTANCE: instance,
     UPSTASH_REDIS_REST_URL: stack.redis.main.url,
     UPSTASH_REDIS_REST_TOKEN: stack.redis.main.token,
-    DATABASE_URL: stack.postgres.url,
+    DATABASE_URL: stack.postgres?.url ?? "",
     API_KEYS: JSON.stringify([{ id: "bench", sha256, tenant: "bench", scopes }]),
     SESSION_SECRETS: JSON.stringify({ bench: randomBytes(32).toString("hex") }),
   };

@@ -13,6 +13,11 @@ import {
   fetchPastErrorPages,
   readRefusal,
 } from "../../local/command-support/target-fetch.ts";
+import type { StackFile } from "../../local/stack/stack-file.ts";
+import {
+  isPostgresAvailable,
+  noPostgresAdvice,
+} from "../../local/stack/supervisor/postgres-plans.ts";
 import type { DiscoveredJourney } from "../plan/discover.ts";
 import { type Target, TargetError } from "./target.ts";
 
@@ -75,24 +80,56 @@ export interface Selection {
   readonly sdkJourneys: readonly DiscoveredJourney[];
 }
 
-/**
- * Drops the journeys whose databases the target has not configured.
- *
- * @param areNamed whether the user asked for these patterns by name, in which case a missing database is a `TargetError`
- */
+interface AvailabilityOptions {
+  /** Whether the user asked for these patterns by name, in which case a missing database is a `TargetError`. */
+  readonly areNamed: boolean;
+  readonly log: (line: string) => void;
+}
+
+/** Drops the journeys whose databases the target has not configured. */
 export async function keepAvailable(
-  { journeys, sdkJourneys }: Selection,
+  wanted: Selection,
   target: Target,
-  { areNamed, log }: { readonly areNamed: boolean; readonly log: (line: string) => void },
+  options: AvailabilityOptions,
 ): Promise<Selection> {
   const { missing } = await inspectDeployment({ url: target.url, key: target.key });
+  const fix = "Choose other patterns with --pattern.";
+  return dropUnavailable(wanted, { name: target.name, missing, fix }, options);
+}
+
+/** Drops the journeys that the local stack cannot serve without Postgres. `running` is null if the lab starts its own. */
+export function keepAvailableLocally(
+  wanted: Selection,
+  running: StackFile | null,
+  options: AvailabilityOptions,
+): Selection {
+  if (running === null ? isPostgresAvailable() : running.postgres !== null) return wanted;
+  const fix = noPostgresAdvice();
+  const available = dropUnavailable(
+    wanted,
+    { name: "The local stack", missing: ["Postgres"], fix },
+    options,
+  );
+  if (available.journeys.length < wanted.journeys.length) options.log(fix);
+  return available;
+}
+
+function dropUnavailable(
+  { journeys, sdkJourneys }: Selection,
+  {
+    name,
+    missing,
+    fix,
+  }: { readonly name: string; readonly missing: readonly Database[]; readonly fix: string },
+  { areNamed, log }: AvailabilityOptions,
+): Selection {
   const isMissing = (database: Database) => missing.includes(database);
   const isAvailable = ({ meta }: DiscoveredJourney) =>
     !PROBES.some(({ pattern, needs }) => pattern === meta.pattern && needs.some(isMissing));
   const names = journeys.filter((one) => !isAvailable(one)).map(({ meta }) => meta.pattern);
   if (names.length > 0) {
-    const problem = `${target.name} has no ${missing.join(" and no ")}, so it does not serve ${names.join(", ")}.`;
-    if (areNamed) throw new TargetError(`${problem} Choose other patterns with --pattern.`);
+    const problem = `${name} has no ${missing.join(" and no ")}, so it does not serve ${names.join(", ")}.`;
+    if (areNamed) throw new TargetError(`${problem} ${fix}`);
     log(`${problem} The other patterns are measured.`);
   }
   // `@upstash/ratelimit` works only with Redis.

@@ -46,7 +46,7 @@ describe("every command", () => {
   );
 });
 
-describe("npx node local/make-secret.ts", () => {
+describe("node local/make-secret.ts", () => {
   it("rejects an unknown scope, and prints no value", async ({ expect }) => {
     const { code, stdout, stderr } = await run("../make-secret.ts", "API_KEYS", "--scopes", "raed");
     expect([code, stdout]).toEqual([2, ""]);

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { expect, it } from "vitest";
 import { createTempDir } from "../testing/temp-dir.ts";
-import { makeDataDir, npxText } from "./install-location.ts";
+import { cacheDir, makeDataDir, npxText } from "./install-location.ts";
 
 it("hides a new data folder from git, but not a folder that contains the user's files", () => {
   const parent = createTempDir();
@@ -32,4 +32,13 @@ it("suggests the tarball instead of the package name when npx ran outside a proj
   const dependencies = { "edge-kv-patterns": "file:../../kv.tgz" };
   writeFileSync(join(cache, "package.json"), JSON.stringify({ dependencies }));
   expect(npxText(path)).toBe(`npx file:${join(parent, "kv.tgz")}`);
+});
+
+it.for([
+  [{ EDGE_KV_PATTERNS_CACHE: "/chosen", XDG_CACHE_HOME: "/xdg" }, "linux", /^\/chosen$/],
+  [{ XDG_CACHE_HOME: "/xdg" }, "darwin", /^\/xdg\/edge-kv-patterns$/],
+  [{ XDG_CACHE_HOME: "relative" }, "linux", /\/\.cache\/edge-kv-patterns$/],
+  [{}, "darwin", /\/Library\/Caches\/edge-kv-patterns$/],
+] as const)("finds the cache folder with %j on %s", ([environment, platform, folder]) => {
+  expect(cacheDir(environment, platform)).toMatch(folder);
 });

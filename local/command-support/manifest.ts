@@ -1,6 +1,6 @@
 /**
  * @module
- * Reads a project's `package.json`. This module has no third-party imports.
+ * Reads a project's `package.json`.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -13,6 +13,7 @@ export interface Manifest {
   readonly scripts?: Readonly<Record<string, string>>;
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly devDependencies?: Readonly<Record<string, string>>;
+  readonly peerDependencies?: Readonly<Record<string, string>>;
 }
 
 /** @throws Error with a message for the user, if the file exists but is not JSON */

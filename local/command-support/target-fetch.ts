@@ -1,7 +1,7 @@
 /**
  * @module
  * Sends the commands' requests to a Worker that may be behind Cloudflare Access, and explains why the edge refuses
- * them. This module has no third-party imports.
+ * them.
  */
 import { findRefusal, isErrorPage, type Refusal } from "./edge-responses.ts";
 

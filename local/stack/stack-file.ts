@@ -29,6 +29,13 @@ export interface StackShard {
   readonly replicas: readonly StackRedis[];
 }
 
+export interface StackPostgres {
+  /** The value of DATABASE_URL. */
+  readonly url: string;
+  /** The Neon HTTP endpoint behind `url`. */
+  readonly sqlUrl: string;
+}
+
 export interface StackFile {
   /** Base URL of the Worker. */
   readonly url: string;
@@ -52,8 +59,8 @@ export interface StackFile {
     /** Three primary-replica pairs, then a spare shard that can join. Empty with `--single-database`. */
     readonly shards: readonly StackShard[];
   };
-  /** `url` is the value of DATABASE_URL, and `sqlUrl` is the Neon HTTP endpoint behind it. */
-  readonly postgres: { readonly url: string; readonly sqlUrl: string };
+  /** Null if Postgres is not installed. */
+  readonly postgres: StackPostgres | null;
   /** Base URL of the control endpoint for faults and processes. */
   readonly faults: { readonly url: string };
 }

@@ -3,7 +3,7 @@
  * The tour of the local stack: the opening demo on the home page, then each panel in turn. It has no state: each panel
  * is a stop, and navigating elsewhere leaves the tour.
  *
- * The README's animation shows the opening demo. After changing that demo, run `npx node local/build/console/picture.ts` while
+ * The README's animation shows the opening demo. After changing that demo, run `node local/build/console/picture.ts` while
  * `npm start` is running.
  */
 

@@ -5,7 +5,7 @@
  *
  * To add a chart, add an entry to `buildCharts`: `barChart` draws a bar per pattern, and `tierChart` a line over the three tiers.
  * Both take their numbers from `ResponseResult`, and `../page.ts` decides where a chart goes. Preview it with
- * `npx node loadtest/report.ts loadtest/results/example/run.json.gz --out .local/report`.
+ * `node loadtest/report.ts loadtest/results/example/run.json.gz --out .local/report`.
  */
 
 import { costRange, dollarsPerMillion } from "../../../local/cli/costs/docs-table.ts";

@@ -115,6 +115,7 @@ function redisMarker({ redis: { main, nodes, shards } }: StackFile, target: Data
 }
 
 function postgresMarker({ postgres }: StackFile): Marker {
+  if (postgres === null) throw new ControlError("The local stack has no Postgres.");
   const runSql = sqlOverHttp(postgres.url);
   const query = async (text: string) => {
     const result = await runSql([{ text, parameters: [] }], null);

@@ -5,7 +5,7 @@ import { costsPageWith } from "./costs.ts";
 import { measureOperations } from "./measure.ts";
 
 describe("the cost of an operation", { timeout: 600_000 }, () => {
-  it("matches counts.json; update it with `npx node local/build/costs/costs.ts --update`", async ({
+  it("matches counts.json; update it with `node local/build/costs/costs.ts --update`", async ({
     expect,
   }) => {
     expect(await measureOperations()).toEqual(JSON.parse(readFileSync(COUNTS_FILE, "utf8")));

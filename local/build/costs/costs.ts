@@ -1,6 +1,6 @@
 /**
  * @module
- * `npx node local/build/costs/costs.ts` prints what the patterns cost, based on the counts in `counts.json`. With `--update`
+ * `node local/build/costs/costs.ts` prints what the patterns cost, based on the counts in `counts.json`. With `--update`
  * it measures again first, then rewrites `counts.json` and the costs in `docs/costs.md`. A test compares both with a
  * fresh measurement.
  *
@@ -35,7 +35,7 @@ export function costsPageWith(measured: CountsByPattern): Page {
 
 if (import.meta.main) {
   const { options } = readCommandLine({
-    usage: "npx node local/build/costs/costs.ts",
+    usage: "node local/build/costs/costs.ts",
     summary: "Prints what a million operations of each pattern cost.",
     options: {
       update: { kind: "flag", help: "measure again, and update the counts and the docs" },

@@ -1,6 +1,6 @@
 /**
  * @module
- * `npx node local/build/costs/idle.ts` measures the cost of an idle deployment: one subscription and one polled topic without
+ * `node local/build/costs/idle.ts` measures the cost of an idle deployment: one subscription and one polled topic without
  * messages, and a health check each minute. The Worker, Redis and Postgres run on this machine.
  */
 import { setTimeout as sleep } from "node:timers/promises";
@@ -15,7 +15,7 @@ const MINUTES_A_MONTH = 30 * 24 * 60;
 const IDLE_CLIENTS = ["subscription", "poll", "health"];
 
 const { options } = readCommandLine({
-  usage: "npx node local/build/costs/idle.ts",
+  usage: "node local/build/costs/idle.ts",
   summary:
     "Keeps an idle subscription and an idle polled topic open, calls /health/ready every minute, and prints what that costs.",
   options: {

@@ -135,7 +135,7 @@ export function estimateUsage(app: App, setup: Setup, measured: CountsByPattern)
         const counts = measured[pattern]?.[name];
         if (counts === undefined)
           throw new Error(
-            `counts.json has no "${name}" for ${pattern}. Update it: npx node local/build/costs/costs.ts --update`,
+            `counts.json has no "${name}" for ${pattern}. Update it: node local/build/costs/costs.ts --update`,
           );
         const { workerRequests: calls, ...own } = withColdCalls(counts, perDay);
         const isInStore = pattern === "bloom-sstable" || name === STORE_SEND;

@@ -107,7 +107,7 @@ describe("the preflight checks", () => {
     expect(problems({ secrets: SECRETS.slice(0, -1) })).toEqual([
       {
         what: "SESSION_SECRETS is not set",
-        fix: "npx node local/make-secret.ts SESSION_SECRETS | npx wrangler secret put SESSION_SECRETS",
+        fix: "node local/make-secret.ts SESSION_SECRETS | npx wrangler secret put SESSION_SECRETS",
       },
     ]);
   });

@@ -77,8 +77,8 @@ describe("start --host", () => {
   it("serves every address that it prints, as well as 127.0.0.1", async ({ expect }) => {
     const { stack } = running;
     const { url, redis, postgres, faults } = stack;
-    const told = [url, redis.main.url, postgres.url, postgres.sqlUrl, faults.url];
-    expect(told.map((one) => new URL(one).hostname)).toEqual(told.map(() => HOST));
+    const told = [url, redis.main.url, postgres?.url, postgres?.sqlUrl, faults.url];
+    expect(told.map((one = "") => new URL(one).hostname)).toEqual(told.map(() => HOST));
     expect(readFileSync(join(dataDir, "dev.vars"), "utf8")).toContain(redis.main.url);
     for (const base of [url, url.replace(HOST, "127.0.0.1")])
       expect((await fetch(`${base}/health/ready`)).status).toBe(200);
@@ -102,7 +102,7 @@ describe("exec", () => {
     for (const { told } of [first, second]) {
       expect(await board(told).submit(told.INSTANCE, 0)).toMatchObject({ rank: 1 });
       expect(await board(told).top()).toMatchObject({ total: 1 });
-      const database = { ...stack.postgres, url: told.DATABASE_URL };
+      const database = { sqlUrl: stack.postgres?.sqlUrl ?? "", url: told.DATABASE_URL };
       expect((await sendSql(database, "CREATE TABLE own ()")).status).toBe(200);
       // Its Worker reaches Postgres at the address of --host.
       expect((await fetch(`${told.URL}/health/ready`)).status).toBe(200);

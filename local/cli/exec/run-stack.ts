@@ -9,8 +9,9 @@ import { parseEnv } from "node:util";
 import { LOCALHOST } from "../../../shared/config/origins.ts";
 import { IS_PACKAGE, makeDataDir, ROOT } from "../../command-support/install-location.ts";
 import { ensureRedisServer } from "../../stack/dependencies/redis-server.ts";
-import type { StackFile } from "../../stack/stack-file.ts";
+import type { StackFile, StackPostgres } from "../../stack/stack-file.ts";
 import { workerPlan } from "../../stack/supervisor/node-processes.ts";
+import { needsPostgres, noPostgresAdvice } from "../../stack/supervisor/postgres-plans.ts";
 import { lockFolder } from "../../stack/supervisor/processes/folder-lock.ts";
 import { TITLE_PREFIX } from "../../stack/supervisor/processes/orphans.ts";
 import { reserveStackPorts } from "../../stack/supervisor/reserved-ports.ts";
@@ -51,7 +52,9 @@ export async function startOwnStack(
   if (!(await ensureRedisServer(log, stopped))) throw new Error("The command was not run.");
   const { bases } = await reserveStackPorts();
   stopped.throwIfAborted();
-  log("Starting Redis, Postgres and the Worker for this run …");
+  const hasPostgres = needsPostgres(dataDir);
+  log(`Starting Redis${hasPostgres ? ", Postgres" : ""} and the Worker for this run …`);
+  if (!hasPostgres) log(noPostgresAdvice());
   const end = new AbortController();
   const abort = () => end.abort();
   stopped.addEventListener("abort", abort);
@@ -98,12 +101,13 @@ export async function startOwnStack(
  * because a fault would also affect the stack's other users. Rejects like `startOwnStack`.
  */
 export async function useRunningStack(run: Run, runningStack: StackFile): Promise<RunStack> {
-  run.log(`Using the running stack's Redis and Postgres (pid ${runningStack.pid}).`);
+  const { pid, postgres } = runningStack;
+  run.log(`Using the running stack's Redis${postgres ? " and Postgres" : ""} (pid ${pid}).`);
   const stackBindings = readBindings(run.projectDir);
-  const database = await createDatabase(runningStack, run.name);
+  const database = postgres && (await createDatabase(postgres, run.name));
   try {
-    const bindings = { ...stackBindings, DATABASE_URL: database.url };
-    await applyLocalSchema(ROOT, { ...runningStack.postgres, url: database.url });
+    const bindings = { ...stackBindings, DATABASE_URL: database?.url ?? "" };
+    if (database !== null) await applyLocalSchema(ROOT, database);
     const worker = await hostWorker({
       bundleDir: await prepareBundle(run),
       persistDir: run.dir,
@@ -117,10 +121,10 @@ export async function useRunningStack(run: Run, runningStack: StackFile): Promis
         KEY: runningStack.key,
         CONTROL: "",
       },
-      stop: () => worker.stop().then(database.drop),
+      stop: () => worker.stop().then(database?.drop),
     };
   } catch (error) {
-    await database.drop();
+    await database?.drop();
     throw error;
   }
 }
@@ -136,9 +140,9 @@ function serviceInstance({ name }: Run): string {
 function readBindings(dataDir: string): Readonly<Record<string, string>> {
   const variables = Object.entries(parseEnv(readFileSync(devVarsFile(dataDir), "utf8")));
   // An empty value counts as unset, and overrides any production value in the user's shell.
-  const unsetClusters = { REDIS_NODES: "", REDIS_SHARDS: "" };
+  const unsetStores = { REDIS_NODES: "", REDIS_SHARDS: "", DATABASE_URL: "" };
   return {
-    ...unsetClusters,
+    ...unsetStores,
     ...Object.fromEntries(variables.map(([name, value = ""]) => [name, value])),
   };
 }
@@ -148,11 +152,11 @@ function readBindings(dataDir: string): Readonly<Record<string, string>> {
  * it and `INSTANCE` keeps their items apart.
  */
 async function createDatabase(
-  { postgres }: StackFile,
+  postgres: StackPostgres,
   name: string,
-): Promise<{ readonly url: string; readonly drop: () => Promise<void> }> {
+): Promise<StackPostgres & { readonly drop: () => Promise<void> }> {
   const server = await sendSql(postgres, "SHOW cluster_name");
-  if (!server.text.includes(TITLE_PREFIX)) return { url: postgres.url, drop: async () => {} };
+  if (!server.text.includes(TITLE_PREFIX)) return { ...postgres, drop: async () => {} };
   const { status, text } = await sendSql(postgres, `CREATE DATABASE ${name}`);
   if (status !== 200)
     throw new Error(
@@ -162,7 +166,7 @@ async function createDatabase(
     // The stack may have been stopped in the meantime.
     await sendSql(postgres, `DROP DATABASE ${name} WITH (FORCE)`).catch(() => undefined);
   };
-  return { url: Object.assign(new URL(postgres.url), { pathname: name }).href, drop };
+  return { ...postgres, url: Object.assign(new URL(postgres.url), { pathname: name }).href, drop };
 }
 
 /**

@@ -8,7 +8,7 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { rootCertificates } from "node:tls";
-import { cacheDir } from "./cache-folder.ts";
+import { cacheDir } from "../../command-support/install-location.ts";
 
 /** The files and folders that workerd searches on Linux, unless a variable names others. */
 const SYSTEM_LOCATIONS = [

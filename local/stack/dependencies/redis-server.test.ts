@@ -1,5 +1,6 @@
-import { execFile, execFileSync } from "node:child_process";
+import { execFile, execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
+import { once } from "node:events";
 import {
   chmodSync,
   mkdirSync,
@@ -174,7 +175,7 @@ function debian({ version = "7.0.15", isTrusted = true } = {}) {
     dir,
     write,
     cache: join(dir, "my cache", "redis-server"),
-    start: () => ensure(path, false, env),
+    start: (isRoot = false) => ensure(path, isRoot, env),
   };
 }
 
@@ -187,6 +188,22 @@ describe("without root, the distribution's Redis", { tags: "apt" }, () => {
     rmSync(join(dir, "Packages"));
     const stderr = `${cache}/unpacked/redis-server ${cache}/unpacked/redis-cli\n`;
     expect(await start()).toEqual({ code: 0, stdout: "", stderr });
+  });
+
+  it("is also what root gets while another apt holds the lock", async ({ expect }) => {
+    const { dir, cache, write, start } = debian();
+    write("lists/partial/.keep", "");
+    // This update keeps the lock until its input ends.
+    const hook = "APT::Update::Pre-Invoke::=echo locked; cat";
+    const env = { ...process.env, APT_CONFIG: join(dir, "apt.conf") };
+    const other = spawn("apt-get", ["-qq", "-o", hook, "update"], { env });
+    await once(other.stdout, "data");
+    const { code, stderr } = await start(true);
+    other.stdin.end();
+    await once(other, "exit");
+    expect(stderr).toContain("Could not get lock");
+    expect(stderr).toContain(`${cache}/unpacked/redis-server`);
+    expect(code).toBe(0);
   });
 
   it("replaces an interrupted download and a copy that no longer runs", async ({ expect }) => {

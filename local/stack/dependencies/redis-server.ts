@@ -5,8 +5,8 @@
 
 import { spawn } from "node:child_process";
 import { basename, dirname } from "node:path";
+import { cacheDir } from "../../command-support/install-location.ts";
 import { isWindows, windowsAdvice } from "../../command-support/native-windows.ts";
-import { cacheDir } from "./cache-folder.ts";
 import { findProgram, findPrograms, programVersion } from "./programs.ts";
 import {
   canUnpackRedis,
@@ -143,7 +143,16 @@ export async function ensureRedisServer(
   const before = redisState();
   if (before.kind === "fine") return true;
   const installation = systemInstallation();
-  if (shouldUnpack()) {
+  let needsUnpacking = shouldUnpack();
+  if (installation !== null && installation.commands.length > 0 && !needsUnpacking) {
+    log(`redis-server is not installed. Installing it: ${installation.text}`);
+    if (!(await install(installation))) {
+      log("redis-server could not be installed; see the output above.");
+      // Another apt may hold the locks, as it does for minutes on a machine that has just started.
+      needsUnpacking = canUnpackRedis();
+    }
+  }
+  if (needsUnpacking) {
     log(
       `${before.detail}. Downloading your distribution's Redis into ${cacheDir()} (first use only).`,
     );
@@ -154,10 +163,6 @@ export async function ensureRedisServer(
       const reason = error instanceof Error ? error.message : String(error);
       return fail(`${reason}\nAlternatively, ${MANUAL_INSTALL_HINT}\n${WITHOUT_ROOT_HINT}`);
     }
-  } else if (installation !== null && installation.commands.length > 0) {
-    log(`redis-server is not installed. Installing it: ${installation.text}`);
-    if (!(await install(installation)))
-      log("redis-server could not be installed; see the output above.");
   }
   const after = redisState();
   if (after.kind === "missing")

@@ -12,6 +12,7 @@ import { appInstance } from "./app-instance.ts";
 import { addFaults, buildConsole, SWAGGER_UI } from "./console-files.ts";
 import { workerPlan } from "./node-processes.ts";
 import { DEFAULT_BASES } from "./ports.ts";
+import { needsPostgres } from "./postgres-plans.ts";
 import { onLauncherExit } from "./processes/exit-with-parent.ts";
 import type { ProcessPlan } from "./processes/managed-process.ts";
 import { reserveDefaultPorts } from "./reserved-ports.ts";
@@ -43,9 +44,8 @@ export async function runStack(options: RunStackOptions): Promise<void> {
   const stopped = stopOnSignals(log);
   try {
     makeDataDir(dataDir);
-    log(
-      `Starting ${isSingleDatabase ? "one Redis" : "13 Redis servers"}, Postgres and the Worker …`,
-    );
+    const redis = isSingleDatabase ? "one Redis" : "13 Redis servers";
+    log(`Starting ${redis}${needsPostgres(dataDir) ? ", Postgres" : ""} and the Worker …`);
     // In a checkout, `wrangler dev` runs the service itself. With the installed package, it runs the user's Worker.
     const projectDir = dirname(devVarsPath ?? ".dev.vars");
     const devInstance = IS_PACKAGE ? await appInstance({ dataDir, projectDir }) : "dev";

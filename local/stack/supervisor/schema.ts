@@ -7,7 +7,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { request } from "node:http";
 import { join } from "node:path";
 import { readTextFile } from "../../command-support/text-file.ts";
-import type { StackFile } from "../stack-file.ts";
+import type { StackPostgres } from "../stack-file.ts";
 
 const TIMEOUT_MS = 20_000;
 
@@ -31,10 +31,7 @@ export function readSchema(root: string): readonly SchemaFile[] {
  * Applies the schema files to a local Postgres over Neon's HTTP protocol. Idempotent. On failure, throws with the file
  * name and the Postgres error.
  */
-export async function applyLocalSchema(
-  root: string,
-  postgres: StackFile["postgres"],
-): Promise<void> {
+export async function applyLocalSchema(root: string, postgres: StackPostgres): Promise<void> {
   for (const { path, statement } of readSchema(root)) {
     const { status, text } = await sendSql(postgres, statement);
     if (status !== 200)
@@ -46,7 +43,7 @@ export async function applyLocalSchema(
 
 /** Sends one statement to a local Postgres. Resolves with the status and the beginning of the response. */
 export function sendSql(
-  { url, sqlUrl }: StackFile["postgres"],
+  { url, sqlUrl }: StackPostgres,
   statement: string,
 ): Promise<{ readonly status: number; readonly text: string }> {
   return new Promise((resolve, reject) => {

@@ -32,13 +32,15 @@ export interface StackShape {
   readonly isolatesAheadMs: readonly number[];
   /** The origins whose pages may call the Worker, as in `CORS_ORIGINS`. */
   readonly origins: readonly string[];
+  /** See `StackConfig`. Default: false. */
+  readonly lacksPostgres?: boolean;
 }
 
 /** The data folder must exist and be locked, because secrets and the tenant are written to it. */
 export function planStack(
   dataDir: string,
   bases: PortBases,
-  { isSingleDatabase, isolatesAheadMs, origins }: StackShape,
+  { isSingleDatabase, isolatesAheadMs, origins, lacksPostgres = false }: StackShape,
 ): StackPlan {
   const shape = topology(bases.redisPort, isSingleDatabase);
   const nodes = allRedis(shape);
@@ -51,7 +53,7 @@ export function planStack(
     aheadMs,
   }));
   const tenant = resolveTenant(dataDir);
-  const stackConfig = { topology: shape, secrets, tenant, bases, isolates, origins };
+  const stackConfig = { topology: shape, secrets, tenant, bases, isolates, origins, lacksPostgres };
   const settings: NodePlanSettings = { stackConfig, dataDir };
   return {
     stackConfig,
@@ -97,7 +99,9 @@ export function describeStack(
         replicas: replicas.map(redis),
       })),
     },
-    postgres: { url: databaseUrl(stackConfig), sqlUrl: sqlUrl(bases, host) },
+    postgres: stackConfig.lacksPostgres
+      ? null
+      : { url: databaseUrl(stackConfig), sqlUrl: sqlUrl(bases, host) },
     faults: { url: controlUrl(bases, host) },
   };
 }

@@ -2,8 +2,11 @@
 import { relative } from "node:path";
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import type { StackFile, StackRedis } from "../stack-file.ts";
+import { noPostgresAdvice } from "./postgres-plans.ts";
 import { derivePageKey } from "./secrets.ts";
 import { devVarsFile, LOOPBACK } from "./worker/worker-bindings.ts";
+
+type Row = readonly [name: string, value: string];
 
 export function stackSummary(options: {
   readonly file: StackFile;
@@ -16,18 +19,21 @@ export function stackSummary(options: {
   const folder = relative(".", dataDir);
   // Use loopback even with `--host`, because browsers treat other hosts as secure contexts only over HTTPS.
   const page = `http://${LOOPBACK}:${new URL(file.url).port}`;
-  const rows: readonly (readonly [string, string])[] = [
-    ["Service", `${file.url}  (all ten patterns, in the stack's own Worker)`],
+  const examplePath = file.postgres ? "/cache-aside/stats" : "/rate-limiting/policies";
+  const rows: readonly Row[] = [
+    [
+      "Service",
+      `${file.url}  (${file.postgres ? "all ten" : "nine"} patterns, in the stack's own Worker)`,
+    ],
     ["Redis", `${main.id}  ${main.url}  (RESP ${main.port})`],
     ...portRangeRows("", nodes),
     ...portRangeRows("", shardServers),
-    ["Postgres", file.postgres.url],
-    ["", `for Neon's driver: neonConfig.fetchEndpoint = "${file.postgres.sqlUrl}";`],
+    ...postgresRows(file),
     ["Faults", file.faults.url],
     ["Data", folder.startsWith("..") || folder === "" ? dataDir : folder],
     ["API key", file.key + otherTenantNote(file)],
     ["Console", `${page}/#key=${file.key}`],
-    ["Try", `curl -H "Authorization: Bearer ${file.key}" ${file.url}/cache-aside/stats`],
+    ["Try", `curl -H "Authorization: Bearer ${file.key}" ${file.url}${examplePath}`],
     ["Stop", "Ctrl-C"],
   ];
   const lines = rows.map(([name, value]) => `  ${name.padEnd(10)}${value}`);
@@ -77,15 +83,19 @@ export function ownWorkerVariables(
 For your own Worker, copy these lines into its .dev.vars, or run: npx wrangler dev --env-file ${file}
 ${instance === null ? "" : `INSTANCE='${instance}'\n`}UPSTASH_REDIS_REST_URL='${redis.main.url}'
 UPSTASH_REDIS_REST_TOKEN='${redis.main.token}'
-DATABASE_URL='${postgres.url}'
-`;
+${postgres === null ? "" : `DATABASE_URL='${postgres.url}'\n`}`;
+}
+
+function postgresRows({ postgres }: StackFile): readonly Row[] {
+  if (postgres === null) return [["Postgres", noPostgresAdvice()]];
+  return [
+    ["Postgres", postgres.url],
+    ["", `for Neon's driver: neonConfig.fetchEndpoint = "${postgres.sqlUrl}";`],
+  ];
 }
 
 /** One line for servers with consecutive ports. */
-function portRangeRows(
-  name: string,
-  servers: readonly StackRedis[],
-): readonly (readonly [string, string])[] {
+function portRangeRows(name: string, servers: readonly StackRedis[]): readonly Row[] {
   const first = servers[0];
   const last = servers.at(-1);
   if (first === undefined || last === undefined) return [];

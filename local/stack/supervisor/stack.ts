@@ -12,6 +12,7 @@ import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { commandText, DATA_DIR, RESULTS_DIR } from "../../command-support/install-location.ts";
 import type { Invocation } from "../../command-support/suggest-command.ts";
+import { findMiniflare } from "../dependencies/packages.ts";
 import { removeStackFile, type StackFile, writeStackFile } from "../stack-file.ts";
 import { controlRoutes } from "./control/control-routes.ts";
 import { startControlServer } from "./control/control-server.ts";
@@ -25,7 +26,7 @@ import {
   takenPortsMessage,
   validatePortBases,
 } from "./ports.ts";
-import { postgresPlans } from "./postgres-plans.ts";
+import { needsPostgres, postgresPlans } from "./postgres-plans.ts";
 import { lockDataFolder } from "./processes/folder-lock.ts";
 import type { ProcessPlan } from "./processes/managed-process.ts";
 import { stopLeftovers } from "./processes/orphans.ts";
@@ -96,6 +97,8 @@ export async function serveStack(options: StackOptions): Promise<void> {
   if (portError !== null) throw new Error(portError);
   if (dataDir !== DATA_DIR) checkDataFolder(dataDir);
   const external = typeof options.worker === "function" ? null : options.worker;
+  // Fail with one line now, rather than with the log of the Worker's process.
+  if (external === null) findMiniflare();
   const lock = await lockDataFolder(
     dataDir,
     external === null ? workerUrl(bases) : `started by wrangler dev at ${external.url}`,
@@ -115,7 +118,9 @@ export async function serveStack(options: StackOptions): Promise<void> {
     const ports = uses.map(({ port }) => port);
     host = await startHostForwarder(options.host ?? null, ports);
     if (host.notice !== null) log(host.notice);
-    const plan = planStack(dataDir, bases, { isSingleDatabase, isolatesAheadMs, origins });
+    const lacksPostgres = !needsPostgres(dataDir);
+    const shape = { isSingleDatabase, isolatesAheadMs, origins, lacksPostgres };
+    const plan = planStack(dataDir, bases, shape);
     await serve(plan, { ...plan.stackConfig, host: host.name }, options);
   } finally {
     host?.close();
@@ -132,14 +137,15 @@ async function serve(
   const { root, dataDir, devVarsPath, worker, stopped, log } = options;
   const { stackConfig } = plan;
   const untilStopped = once(stopped, "abort");
-  const processes = new StackProcesses(plan, postgresPlans({ stackConfig, dataDir }), dataDir);
+  const postgres = stackConfig.lacksPostgres ? null : postgresPlans({ stackConfig, dataDir });
+  const processes = new StackProcesses(plan, postgres, dataDir);
   const applySchema = () =>
     applyLocalSchema(root, { url: databaseUrl(stackConfig), sqlUrl: sqlUrl(stackConfig.bases) });
   let control: { readonly close: () => Promise<void> } | null = null;
   try {
     const starting = Promise.all([
       processes.startRedis(),
-      processes.startPostgres().then(applySchema),
+      postgres && processes.startPostgres().then(applySchema),
       typeof worker === "function" &&
         worker(plan, processes.ended).then((planned) => processes.startWorker(planned)),
     ]).then(() => waitForReplicas(stackConfig, processes.ended));

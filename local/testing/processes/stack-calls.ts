@@ -52,6 +52,7 @@ export async function callSql(
   { postgres }: Pick<StackFile, "postgres">,
   query: string,
 ): Promise<unknown> {
+  if (postgres === null) throw new Error("The stack has no Postgres.");
   const response = await fetch(postgres.sqlUrl, {
     method: "POST",
     headers: {

@@ -4,10 +4,16 @@
  * runs in a separate process, because PGlite permanently adds 470 MB to the process that loads it.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { join } from "node:path";
-import { PGlite } from "@electric-sql/pglite";
-import { pgDump } from "@electric-sql/pglite-tools/pg_dump";
+import { findPackage } from "../../dependencies/packages.ts";
 import type { PgliteExport } from "./migrate.ts";
+
+const require = createRequire(findPackage("@electric-sql/pglite-tools") ?? import.meta.url);
+const { PGlite }: typeof import("@electric-sql/pglite") = require("@electric-sql/pglite");
+const {
+  pgDump,
+}: typeof import("@electric-sql/pglite-tools/pg_dump") = require("@electric-sql/pglite-tools/pg_dump");
 
 /** Generates the statements that recreate user-defined roles. */
 const ROLES = `

@@ -30,7 +30,9 @@ export class ActiveFaults {
     redisTargets: readonly FaultTarget[],
     processes: { readonly gateway: FaultHost; readonly postgres: FaultHost | null },
   ) {
-    this.#targets = [...redisTargets, { id: POSTGRES, canLag: false }];
+    this.#targets = processes.postgres
+      ? [...redisTargets, { id: POSTGRES, canLag: false }]
+      : redisTargets;
     this.#gateway = processes.gateway;
     this.#postgres = processes.postgres;
   }

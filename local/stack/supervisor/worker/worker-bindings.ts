@@ -26,6 +26,8 @@ export interface StackConfig {
   readonly isolates: readonly Omit<Isolate, "bindings">[];
   /** The origins whose pages may call the Worker (see `shared/config/origins.ts`). */
   readonly origins: readonly string[];
+  /** Set if the service runs without Postgres, and so without cache-aside. */
+  readonly lacksPostgres?: boolean;
   /** The host name to use in URLs. Defaults to `LOOPBACK`, which the stack's own processes use. */
   readonly host?: string;
 }
@@ -93,7 +95,7 @@ export function workerBindings(
     UPSTASH_REDIS_REST_URL: nodeUrl(topology.main),
     UPSTASH_REDIS_REST_TOKEN: secrets.tokens[topology.main.id] ?? "",
     ...(topology.nodes.length > 0 ? clusterBindings : {}),
-    DATABASE_URL: databaseUrl(stackConfig),
+    ...(stackConfig.lacksPostgres ? {} : { DATABASE_URL: databaseUrl(stackConfig) }),
     API_KEYS: JSON.stringify([
       {
         id: "local",
