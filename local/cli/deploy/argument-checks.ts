@@ -26,7 +26,7 @@ export function rejectOptionsTakenByNpm(
 }
 
 /** These options select what is deployed, so the checks depend on them. */
-const TARGETING_OPTIONS = ["--env", "-e", "--name", "--secrets-file"];
+const TARGETING_OPTIONS = ["--env", "-e", "--secrets-file"];
 
 /** @param passedOn the arguments for wrangler */
 export function uncheckedOptionNotes(passedOn: readonly string[]): readonly string[] {

@@ -41,14 +41,14 @@ describe("npm run deploy", () => {
     expect(calls).toEqual(["secret list --format json"]);
     expect(output).toContain("npx wrangler secret put UPSTASH_REDIS_REST_URL\n");
     expect(output).toContain("npx wrangler secret put UPSTASH_REDIS_REST_TOKEN\n");
-    expect(output).toContain("Not deployed: 2 problems to fix.");
+    expect(output).toContain("Not deployed: 1 problem to fix.");
   });
 
   it("warns if Redis has eviction on, and still uploads", async ({ expect }) => {
     const file = "UPSTASH_REDIS_REST_URL=https://db.example.invalid\nUPSTASH_REDIS_REST_TOKEN=hush";
     const options = { secretList: ALL_SET, argv: ["--secrets-file", secretsFile(file)] };
     const evicting = await deploy({ ...options, network: "Redis evicts" });
-    expect(evicting.output).toContain("warning: Eviction is on for UPSTASH_REDIS_REST_URL.");
+    expect(evicting.output).toMatch(/^warning .* Eviction is on for UPSTASH_REDIS_REST_URL\./m);
     expect([evicting.code, evicting.calls.length]).toEqual([0, 2]);
     expect((await deploy({ ...options, network: "databases answer" })).output).not.toContain(
       "Eviction",
@@ -75,14 +75,14 @@ describe("npm run deploy", () => {
     async ([argv], { expect }) => {
       const { code, calls, output } = await deploy({ secretList: "exit 1", argv });
       expect([code, calls]).toEqual([0, ["deploy --temporary"]]);
-      expect(output).toContain("the service needs at least API_KEYS");
+      expect(output).toMatch(/^warning .*lacks API_KEYS.*\n.*deploy with --secrets-file/m);
     },
   );
 
   it("checks the secrets file before it creates a temporary account", async ({ expect }) => {
     const argv = ["--temporary", "--secrets-file", secretsFile("CORS_ORIGINS=*")];
     const { code, calls, output } = await deploy({ secretList: "exit 1", argv });
-    expect(output).toContain("API_KEYS is not set\n  To fix it: add it to the secrets file");
+    expect(output).toMatch(/^MISSING .*lacks API_KEYS.*\n.*deploy with --secrets-file/m);
     expect([code, calls]).toEqual([1, []]);
   });
 
@@ -98,19 +98,19 @@ describe("npm run deploy", () => {
   }) => {
     const { calls, output } = await deploy({
       secretList: ALL_SET,
-      argv: ["--apply-schema", "--", "--dry-run", "--name=other"],
+      argv: ["--apply-schema", "--", "--dry-run", "--env=other"],
       environment: { DATABASE_URL },
     });
-    expect(output).toContain("--name after -- goes to wrangler only");
+    expect(output).toContain("--env after -- goes to wrangler only");
     expect(output).not.toContain("Applying");
-    expect(calls).toEqual(["deploy --dry-run --name=other"]);
+    expect(calls).toEqual(["deploy --dry-run --env=other"]);
   });
 
   it("distinguishes a Worker that was never deployed from a failed login", async ({ expect }) => {
     const fresh = await deploy({
       secretList: 'echo "Worker \\"edge-kv-patterns\\" not found." >&2; exit 1',
     });
-    expect(fresh.output).toContain("is not deployed yet");
+    expect(fresh.output).toContain("lacks API_KEYS");
     expect(fresh.output).toContain("Not deployed: 2 problems to fix.");
     const stranger = await deploy({ secretList: 'echo "You are not authenticated" >&2; exit 1' });
     expect(stranger.output).toContain("You are not authenticated");
@@ -198,8 +198,7 @@ describe("npm run deploy", () => {
       argv: ["--dry-run"],
       environment: { DATABASE_URL },
     });
-    const unchecked = REQUIRED_SECRETS.filter((name) => name !== "DATABASE_URL");
-    expect(output).toContain(`Not checked: ${unchecked.join(", ")}.`);
+    expect(output).toContain(`Not checked: ${REQUIRED_SECRETS.join(", ")}.`);
     expect(code).toBe(0);
     expect(calls).toEqual(["deploy --dry-run"]);
   });

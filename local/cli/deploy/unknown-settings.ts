@@ -1,51 +1,33 @@
 /**
  * @module
- * Detects secrets that the Worker does not read. The Worker ignores unknown names so that a
- * rollback works with newer secrets, so only the deploy can catch a typo before it has an effect.
+ * Detects secrets that the service does not read. It ignores unknown names so that a rollback works with newer
+ * secrets, so only the deploy can catch a typo before it has an effect.
  */
 import { partNames, SPLITTABLE_LISTS } from "../../../shared/config/split-variables.ts";
 import { closestMatch, editDistance } from "../../command-support/command-line.ts";
-import { type Deployment, MAIN_SECRETS, type Problem } from "./preflight.ts";
+import { type Deployment, MAIN_SECRETS } from "../preflight/deployment.ts";
+import type { ConfigIssue } from "../project/config-checks.ts";
+import { SETTINGS } from "../project/own-settings.ts";
 
-const SETTINGS = [
-  ...MAIN_SECRETS,
-  ...SPLITTABLE_LISTS.flatMap(partNames),
-  "INSTANCE",
-  "RATE_LIMIT_STORE",
-  "LOCK_STORE",
-  "LOCATION_HINT",
-  "MULTI_TENANT",
-  "SUBREQUEST_LIMIT",
-];
+const VALID_NAMES = [...MAIN_SECRETS, ...SPLITTABLE_LISTS.flatMap(partNames), ...SETTINGS];
 
 /** The largest edit distance that counts as a typo. A name that differs more may be intentional. */
 const TYPO_EDITS_MAX = 2;
 
-export interface UnknownName extends Problem {
-  /** A typo stops the deploy. Any other unknown name only gets a note. */
-  readonly isTypo: boolean;
-}
-
-export function unknownNames({ known, secrets }: Deployment): readonly UnknownName[] {
+/** Only a typo stops the deploy, and not if Cloudflare already has that secret from an earlier one. */
+export function checkUnknownNames({ known, secrets }: Deployment): ConfigIssue[] {
   const names = Object.keys(known).filter((name) => known[name]?.source === "secrets file");
-  return findUnknown(names, SETTINGS).map(({ name, hint, isTypo }) => ({
-    what: `The Worker does not read a secret named ${name}.${hint}`,
-    fix: "correct it in the secrets file, or remove it",
-    // If Cloudflare already has the secret, it was deployed before and is not treated as a typo.
-    isTypo: isTypo && !secrets?.includes(name),
-  }));
-}
-
-/** Finds the names that are not valid, each with a hint at the nearest valid name that is not already in use. */
-function findUnknown(names: readonly string[], valid: readonly string[]) {
-  const unusedNames = valid.filter((name) => !names.includes(name));
-  const lower = unusedNames.map((name) => name.toLowerCase());
+  const unused = VALID_NAMES.filter((name) => !names.includes(name));
   return names
-    .filter((name) => !valid.includes(name))
+    .filter((name) => !VALID_NAMES.includes(name))
     .map((name) => {
-      const suggestion = closestMatch(name.toLowerCase(), lower);
-      if (suggestion === null) return { name, hint: "", isTypo: false };
-      const isTypo = editDistance(name.toLowerCase(), suggestion) <= TYPO_EDITS_MAX;
-      return { name, hint: ` Did you mean ${unusedNames[lower.indexOf(suggestion)]}?`, isTypo };
+      const suggestion = closestMatch(name.toUpperCase(), unused);
+      const isTypo =
+        suggestion !== null && editDistance(name.toUpperCase(), suggestion) <= TYPO_EDITS_MAX;
+      return {
+        isError: isTypo && !secrets?.includes(name),
+        problem: `The Worker does not read a secret named ${name}.${suggestion === null ? "" : ` Did you mean ${suggestion}?`}`,
+        fix: "correct it in the secrets file, or remove it",
+      };
     });
 }

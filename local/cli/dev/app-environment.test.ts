@@ -68,6 +68,26 @@ describe("the variables of dev", () => {
   });
 
   it.for([
+    ["CORS_ORIGINS", 'c.env.CORS_ORIGINS ?? "http://localhost:5173"'],
+    ["CORS_ORIGINS", 'const { CORS_ORIGINS = "*", DB } = c.env;'],
+    ["API_KEYS", 'env(c)["API_KEYS"]?.split(",")'],
+  ] as const)("leave %s to an app that reads it: %s", async ([name, code], { expect }) => {
+    const { open, logged } = projectWith({ "a.ts": code });
+    const { variables, close } = await open();
+    await close();
+    expect(variables).not.toHaveProperty(name);
+    expect(logged).toEqual([expect.stringContaining(`Your code reads ${name},`)]);
+    expect(readConfig(variables)).toMatchObject({ corsOrigins: ["localhost"], apiKeys: [{}, {}] });
+  });
+
+  it("do not take a constant or a longer name for such a read", async ({ expect }) => {
+    const { open, logged } = projectWith({ "a.ts": "const CORS_ORIGINS = env.MY_CORS_ORIGINS;" });
+    const { variables, close } = await open();
+    await close();
+    expect([variables["CORS_ORIGINS"], logged]).toEqual(["localhost", []]);
+  });
+
+  it.for([
     ["http://localhost:8079", true],
     ["https://redis.example", false],
   ] as const)("override %s in vars (notice: %s)", async ([url, hasNotice], { expect }) => {

@@ -146,15 +146,21 @@ interface App {
   readonly own: Variables;
   /** The stores that run locally. */
   readonly stores: readonly Store[];
+  /** The settings of this package that the app's own code reads too. */
+  readonly ownSettings: readonly string[];
 }
 
 /**
- * Selects which of a stack's variables the app gets. If the user has set a list such as `API_KEYS`, the stack's entries
- * go into `API_KEYS_2`. The local stores take precedence over the `vars` of the Wrangler configuration, which usually
- * refer to a deployment's databases.
+ * Selects which of a stack's variables the app gets. If the user has set a list such as `API_KEYS`, or the app reads
+ * it and may have a default for it, the stack's entries go into `API_KEYS_2`. The local stores take precedence over the
+ * `vars` of the Wrangler configuration, which usually refer to a deployment's databases.
  */
-export function appVariables(stackVariables: Variables, { project, own, stores }: App): Variables {
-  const isSet = (name: string) => name in own || variable(project, name) !== undefined;
+export function appVariables(stackVariables: Variables, app: App): Variables {
+  const { project, own, stores, ownSettings } = app;
+  const isSet = (name: string) =>
+    name in own ||
+    variable(project, name) !== undefined ||
+    (SPLITTABLE_LISTS.includes(name) && ownSettings.includes(name));
   const entries = Object.entries(stackVariables).flatMap(([name, value]): [string, string][] => {
     const store = Object.entries(STORE_VARIABLES).find(([, names]) => names.includes(name))?.[0];
     if (store !== undefined) return stores.some((one) => one === store) ? [[name, value]] : [];

@@ -13,6 +13,7 @@ import {
   projectSources,
   sourceDir,
   variable,
+  workerName,
 } from "../project/project.ts";
 import { readSourceFiles } from "../project/sources.ts";
 import { STORE_VARIABLES } from "../project/store-variables.ts";
@@ -95,12 +96,6 @@ export function outsideOwnerWarnings(projects: readonly Project[]): string[] {
     const owners = [...new Set(classes.map(ownerOf))].join(" and ");
     return `Warning: ${configName(project)} binds ${classes.join(", ")} to ${owners}, which this dev does not run. A separate dev has its own databases, so the Workers would see different data, and messages would never be handled. Give one dev all their configurations with -c: see ${SEVERAL_WORKERS_GUIDE}.`;
   });
-}
-
-function workerName({ config, environment }: Project): string | undefined {
-  const name = asText(valueAt(config, "name"));
-  if (environment === undefined) return name;
-  return asText(valueAt(config, "env", environment, "name")) ?? `${name}-${environment}`;
 }
 
 /** The value that the user gives a Worker, locally or in its configuration. */

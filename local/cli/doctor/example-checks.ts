@@ -1,9 +1,10 @@
 /** @module Checks that a deployment does not serve the example routes of `init`. */
 import { relative } from "node:path";
+import { type Deployment, secretCommand } from "../preflight/deployment.ts";
 import { COMPUTED_ENV, EXAMPLES_BINDING } from "../project/cf-config.ts";
 import type { ConfigIssue } from "../project/config-checks.ts";
 import { findOpenExamples, findOpenSignIn } from "../project/example-routes.ts";
-import { type Project, usesCf } from "../project/project.ts";
+import { setting, usesCf } from "../project/project.ts";
 import { findUnparsed, type SourceFile } from "../project/sources.ts";
 import { EXAMPLES_VARIABLE } from "../project/store-variables.ts";
 
@@ -34,17 +35,25 @@ export function checkSignInExample(files: readonly SourceFile[]): ConfigIssue | 
   };
 }
 
-export function examplesWarning(fix: string): ConfigIssue {
+function examplesWarning(fix: string): ConfigIssue {
   const problem = `${EXAMPLES_VARIABLE} is set for the deployment. If it is "true", the example routes are public, and the one for sessions signs anyone in as any user.`;
   return { isError: false, problem, fix };
 }
 
 export function checkExampleRoutes(
-  project: Project,
-  variableSets: readonly Readonly<Record<string, unknown>>[],
+  deployment: Deployment,
   files: readonly SourceFile[],
 ): ConfigIssue | null {
-  if (variableSets.some((one) => String(one[EXAMPLES_VARIABLE] || false) !== "false"))
+  const { project, known, secrets } = deployment;
+  const values = [
+    known[EXAMPLES_VARIABLE]?.value,
+    setting(project, "previews", "vars", EXAMPLES_VARIABLE),
+  ];
+  if (secrets?.includes(EXAMPLES_VARIABLE))
+    return examplesWarning(
+      `${secretCommand(deployment, "delete", EXAMPLES_VARIABLE)}\nIf it came from .dev.vars, also replace the other secrets from that file.`,
+    );
+  if (values.some((value) => String(value || false) !== "false"))
     return examplesWarning(
       usesCf(project)
         ? `remove it from the secrets file, and write this in ${COMPUTED_ENV}:\n${EXAMPLES_BINDING},`

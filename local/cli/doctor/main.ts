@@ -8,6 +8,7 @@ import { relative, resolve } from "node:path";
 import { readCommandLine } from "../../command-support/command-line.ts";
 import { commandText, DATA_DIR } from "../../command-support/install-location.ts";
 import { ensureRedisServer } from "../../stack/dependencies/redis-server.ts";
+import { isMissing, printFindings } from "../preflight/findings.ts";
 import { readInvocation } from "../project/invocation.ts";
 import { configIn, findConfig } from "../project/locate.ts";
 import {
@@ -18,18 +19,11 @@ import {
   SKIPPED_CF_CONFIG,
   usesCf,
 } from "../project/project.ts";
-import { checkMachine, type Finding } from "./checks.ts";
+import { checkMachine } from "./checks.ts";
 import { findOrBuildK6 } from "./k6.ts";
 import { checkProject } from "./project-checks.ts";
 
 const AS_FOR_START = `as for ${commandText("start")}`;
-const GRADES: Readonly<Record<Finding["grade"], string>> = {
-  fine: "ok     ",
-  missing: "MISSING",
-  warning: "warning",
-  optional: "no     ",
-  unknown: "unknown",
-};
 
 const argv = process.argv.slice(2);
 const { options, passedOn } = readCommandLine(
@@ -55,6 +49,8 @@ const { options, passedOn } = readCommandLine(
     passedOn:
       "form a deploy command, which runs only if your Worker lacks nothing: -- wrangler deploy",
     more: `It finds the patterns that your Worker uses by searching its source files, and lists its secrets through Wrangler.
+Cloudflare does not reveal their values. To have those checked, put them in the deploy's --secrets-file or in this shell.
+The Redis databases are then checked for eviction and, if UPSTASH_EMAIL and UPSTASH_API_KEY are set, for read regions.
 Exit code: 1 if something is missing, otherwise 0 or that of the deploy command.`,
   },
   // Some package managers remove the first `--`.
@@ -83,7 +79,7 @@ async function checkEverything(): Promise<number> {
     argv: argv.filter((argument) => argument !== "--install"),
   });
   const isApp = findConfig() !== null;
-  print(machineFindings.filter(({ grade }) => !isApp || grade !== "optional"));
+  printFindings(machineFindings.filter(({ grade }) => !isApp || grade !== "optional"));
   const project = findProject(options.env ?? undefined);
   if (project === null) return isMissing(machineFindings) ? 1 : 0;
   const others = environmentNames(project);
@@ -91,9 +87,9 @@ async function checkEverything(): Promise<number> {
     throw new Error(
       `${describeProject(project)} is not declared. The environments are: ${others.join(", ") || "none"}.`,
     );
-  const projectFindings = await checkProject(project, null);
+  const projectFindings = await checkProject(project, null, process.env);
   log(`\nFor production, ${describeProject(project)}:`);
-  print(projectFindings);
+  printFindings(projectFindings);
   if (configIn(project.dir) !== project.file?.path)
     log("\nWrangler's file was not checked, because cf ignores it.");
   else if (!usesCf(project) && findCfConfig(project) !== null) log(`\n${SKIPPED_CF_CONFIG}`);
@@ -108,8 +104,8 @@ async function checkAndDeploy(): Promise<number> {
   const invocation = readInvocation(passedOn, { cwd: process.cwd(), env });
   const { project } = invocation;
   if (project.file === null) throw new Error("There is no Worker configuration to check here.");
-  const findings = await checkProject(project, invocation.args);
-  print(findings.filter(({ grade }) => grade === "missing" || grade === "warning"));
+  const findings = await checkProject(project, invocation.args, process.env);
+  printFindings(findings.filter(({ grade }) => grade === "missing" || grade === "warning"));
   if (isMissing(findings))
     throw new Error(
       `Not deployed: ${describeProject(project)}. To skip these checks, run the ${program} command without doctor.`,
@@ -122,17 +118,4 @@ async function checkAndDeploy(): Promise<number> {
 function describeProject({ file, environment }: Project): string {
   const path = relative(".", file?.path ?? "");
   return environment === undefined ? path : `the environment ${environment} of ${path}`;
-}
-
-function isMissing(findings: readonly Finding[]): boolean {
-  return findings.some(({ grade }) => grade === "missing");
-}
-
-function print(findings: readonly Finding[]): void {
-  const width = Math.max(...findings.map(({ subject }) => subject.length));
-  for (const { subject, grade, detail, fix } of findings) {
-    log(`${GRADES[grade]}  ${subject.padEnd(width)}  ${detail}`.trimEnd());
-    const indent = " ".repeat(width + 11);
-    if (fix !== null) log(`${indent}to fix it: ${fix.replaceAll("\n", `\n${indent}  `)}`);
-  }
 }

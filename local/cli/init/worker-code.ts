@@ -51,6 +51,7 @@ export interface WorkerCode {
   readonly ids: readonly PatternId[];
   /** Whether the examples or the user's own code need Redis or Postgres. */
   readonly needsStores: boolean;
+  readonly needsPostgres: boolean;
   /** The Durable Object classes that the entry exports. */
   readonly objects: readonly string[];
   /** Whether any of the examples is behind `exampleOnly`. */
@@ -181,13 +182,15 @@ export function planCode(plan: Plan, project: Project, additions: Additions): Wo
     plan.edit(entry, code.addExports(plan.read(entry) ?? "", exports), { heading });
   }
   if (addsMonitoring) planMonitoring(plan, { entry: classFile ?? entry, routes, sources });
+  const stores = neededStores(sources, project);
   return {
     ...entryInfo,
     isNew,
     isConnected: entryInfo.isConnected && isModule,
     usage,
     ids: added,
-    needsStores: added.some(needsRedis) || neededStores(sources, project).length > 0,
+    needsStores: added.some(needsRedis) || stores.length > 0,
+    needsPostgres: stores.includes("postgres"),
     objects: [
       ...new Set([...files.getObjectClasses(added), ...missingClasses, ...usage.exportedObjects]),
     ],

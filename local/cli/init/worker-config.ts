@@ -135,7 +135,7 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
 }
 
 /** The sources need not show it, because the calls may be in another package of a workspace, or in another Worker. */
-function hasUsedPackage(project: Project, { usage }: WorkerCode): boolean {
+export function hasUsedPackage(project: Project, { usage }: WorkerCode): boolean {
   const { dir, config, manifest } = project;
   const ownNames = ["INSTANCE", "SESSION_SECRETS", ...ALL_CLASSES];
   const dependencies = Object.keys({ ...manifest?.dependencies, ...manifest?.devDependencies });

@@ -123,15 +123,13 @@ export function withNameNote(lines: readonly string[]): string[] {
 
 /** Formats edits as lines for the user to paste, grouped by the section that they belong in. */
 export function cfLines(edits: readonly ConfigEdit[], config: unknown): string[] {
-  const linesBySection = new Map<string, string[]>();
-  for (const edit of edits) {
-    const [location, line] = cfLine(edit, config) ?? [];
-    if (location && line)
-      linesBySection.set(location, [...(linesBySection.get(location) ?? []), line]);
-  }
+  const lines = edits.map((edit) => cfLine(edit, config)).filter((line) => line !== null);
+  const sections = Map.groupBy(lines, ([place]) => place);
   return withNameNote([
     '// Import bindings and exports from "cf/config".',
-    ...[...linesBySection].flatMap(([location, lines]) => [`// In ${location}:`, ...lines]),
+    ...sections
+      .entries()
+      .flatMap(([place, own]) => [`// In ${place}:`, ...own.map(([, line]) => line)]),
   ]);
 }
 

@@ -1,17 +1,31 @@
-/** @module Keeps the environments of a Worker from sharing their data in Redis and Postgres. */
+/** @module Keeps the environments and Previews of a Worker from sharing production's data. */
+import { ALL_CLASSES } from "./app-needs.ts";
 import type { ConfigIssue } from "./config-checks.ts";
+import { asList, asText, valueAt } from "./config-file.ts";
 import {
+  bindingName,
   declaresSecret,
   environmentNames,
+  findBinding,
+  hasObject,
   type Project,
+  setting,
   settingPath,
   usesCf,
   variable,
+  workerName,
 } from "./project.ts";
 
+/** Production is taken to be the environment with such a name, or else the top level. */
+function findProduction(project: Project): string | undefined {
+  return [...environmentNames(project), project.environment].find((name) =>
+    /^prod(uction)?$/i.test(name ?? ""),
+  );
+}
+
 /**
- * Only production may leave `INSTANCE` unset. That is taken to be the environment with such a name, or else the top
- * level. The real one may have any name, so the advice always says first how to keep the data.
+ * Only production may leave `INSTANCE` unset. The real production may have any name, so the advice always says first
+ * how to keep the data.
  *
  * @param mayHaveData if true, the user must choose the value, because a new one would hide that data
  */
@@ -21,7 +35,7 @@ export function checkInstance(
 ): ConfigIssue | null {
   const { environment } = project;
   const declared = environmentNames(project);
-  const production = [...declared, environment].find((name) => /^prod(uction)?$/i.test(name ?? ""));
+  const production = findProduction(project);
   if (environment === production || usesCf(project) || declaresSecret(project, "INSTANCE"))
     return null;
   const valueIn = (name: string | undefined, key = "INSTANCE") =>
@@ -44,7 +58,9 @@ export function checkInstance(
   }
   const present = valueIn(environment) ?? "main";
   const others = [undefined, ...declared].filter((name) => name !== environment);
-  if (!others.some((name) => (valueIn(name) ?? "main") === present)) return null;
+  const isShared = others.some((name) => (valueIn(name) ?? "main") === present);
+  // A named environment does not inherit the app's own value, so it would share `main` with other apps.
+  if (!isShared && environment === undefined) return null;
   const problem = `${subject} does not set INSTANCE. ${risk}`;
   // `main` is the default, and `preview` belongs to Previews.
   const name = environment?.replace(/^(main|preview)$/, "$1-env") ?? "development";
@@ -57,4 +73,50 @@ export function checkInstance(
     problem,
     fix: `Set INSTANCE in ${place}. If this is production, or has its own database, keep its data with its present value: "${present}", unless a secret or the dashboard sets another. Otherwise use "${value}", which starts empty.`,
   };
+}
+
+/**
+ * A Durable Object runs with the secrets and consumers of the Worker that owns it, whatever the caller's `INSTANCE` is.
+ *
+ * @param isSetElsewhere whether a secret or `--var` gives the selected environment its `INSTANCE`
+ */
+export function checkObjectOwners(
+  project: Project,
+  { isSetElsewhere }: { readonly isSetElsewhere: boolean },
+): ConfigIssue | null {
+  const production = { ...project, environment: findProduction(project) };
+  const isOwnValue = (value: unknown) =>
+    (asText(value) ?? "main") !== (variable(production, "INSTANCE") ?? "main");
+  const hasOwnInstance =
+    isSetElsewhere ||
+    declaresSecret(project, "INSTANCE") ||
+    isOwnValue(variable(project, "INSTANCE"));
+  const ownerInProduction = (name: string) =>
+    valueAt(findBinding(production, name), "script_name") ?? workerName(production);
+  const scopes = [
+    ...(project.environment !== production.environment && hasOwnInstance
+      ? [settingPath(project, "durable_objects")]
+      : []),
+    ...(isOwnValue(setting(project, "previews", "vars", "INSTANCE"))
+      ? [[...settingPath(project, "previews"), "durable_objects"]]
+      : []),
+  ];
+  for (const path of scopes) {
+    const bindings = asList(valueAt(project.config, ...path, "bindings"));
+    const shared = ALL_CLASSES.filter((name) => {
+      const binding = bindings.find((one) => valueAt(one, "name") === bindingName(name));
+      const owner = valueAt(binding, "script_name");
+      return (
+        owner !== undefined && hasObject(production, name) && owner === ownerInProduction(name)
+      );
+    });
+    if (shared.length === 0) continue;
+    const owners = [...new Set(shared.map(ownerInProduction))].join(" and ");
+    return {
+      isError: true,
+      problem: `${path.join(".")} binds ${shared.join(", ")} to ${owners}, as production does, although its INSTANCE differs. Those objects run with production's secrets and consumers.`,
+      fix: `Set script_name there to the owner's Worker for that environment, such as "${ownerInProduction(shared[0] ?? "")}-staging", or remove script_name if this Worker exports the class.`,
+    };
+  }
+  return null;
 }

@@ -17,7 +17,7 @@ export function checkPublicAssets(
   const rules = (existsSync(ignoreFile) ? readFileSync(ignoreFile, "utf8") : "")
     .split("\n")
     .map((line) => line.trim().replace(/^(?:\*\*)?\/|\/\*{0,2}$/g, ""))
-    .map((rule) => new RegExp(`^${rule.replace(/[^\w*]/g, "\\$&").replace(/\*+/g, ".*")}$`));
+    .map((rule) => new RegExp(`^${rule.split(/\*+/).map(RegExp.escape).join(".*")}$`));
   const served = secretPaths
     .map((path) => relative(root, resolve(project.dir, path)).split(sep))
     .filter((parts) => parts[0] !== "..")

@@ -56,7 +56,7 @@ export interface DeployOptions {
 export interface Deployed {
   readonly code: number;
   readonly output: string;
-  /** The calls to wrangler, one per line. */
+  /** The calls to wrangler, one per line, without the path of `wrangler.toml`. */
   readonly calls: readonly string[];
   /** Content of the file that wrangler got with `--secrets-file`. */
   readonly uploaded: string | null;
@@ -99,7 +99,11 @@ export async function deploy({
   const root = editConfig === undefined ? ROOT : linkCheckout(editConfig);
   return {
     ...(await (hasOwnProcess || root !== ROOT ? runAlone(run, root) : runAgain(run))),
-    calls: file(calls)?.trim().split("\n") ?? [],
+    calls:
+      file(calls)
+        ?.replace(/ --config \S*wrangler\.toml/g, "")
+        .trim()
+        .split("\n") ?? [],
     uploaded: file(uploaded),
     leftovers: readdirSync(temporary ?? ""),
   };

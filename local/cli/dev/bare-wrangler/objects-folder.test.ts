@@ -6,29 +6,29 @@ import { type Files, projectFolder } from "../../project/test/project-folder.ts"
 import { hasDanglingLink, linkObjectsFolder } from "./objects-folder.ts";
 
 const BARE = ".wrangler/state/v3/do/a/1.sqlite";
-const NPM = ".local/dev/v3/do/a/1.sqlite";
+const LOCAL = ".local/dev/v3/do/a/1.sqlite";
 
 it.for<Files>([
   { [BARE]: "data" },
-  { [NPM]: "data" },
+  { [LOCAL]: "data" },
   { [BARE]: "data", ".local/dev/v3/cache/a/metadata.sqlite": "" },
-  { [NPM]: "data", ".wrangler/state/v3/do/a/metadata.sqlite-wal": "" },
-])("gives both commands the data of %j", (files) => {
+  { [LOCAL]: "data", ".wrangler/state/v3/do/a/metadata.sqlite-wal": "" },
+])("gives both folders the data of %j", (files) => {
   const { dir, read } = projectFolder(files);
   linkObjectsFolder(dir);
   expect(linkObjectsFolder(dir)).toBeNull();
-  expect([BARE, NPM].map(read)).toEqual(["data", "data"]);
+  expect([BARE, LOCAL].map(read)).toEqual(["data", "data"]);
 });
 
-it.for(["npm run dev", "npx wrangler dev"])(
+it.for([".local/dev", ".wrangler/state"])(
   "keeps two sets of data, and says how to choose that of %s",
-  (command) => {
-    const { dir, read } = projectFolder({ [BARE]: "npx wrangler dev", [NPM]: "npm run dev" });
-    const advice = linkObjectsFolder(dir)?.match(`${command}: (mv .*?\\.old)`)?.[1];
-    expect([BARE, NPM].map(read)).toEqual(["npx wrangler dev", "npm run dev"]);
+  (folder) => {
+    const { dir, read } = projectFolder({ [BARE]: ".wrangler/state", [LOCAL]: ".local/dev" });
+    const advice = linkObjectsFolder(dir)?.match(`${folder}: (mv .*?\\.old)`)?.[1];
+    expect([BARE, LOCAL].map(read)).toEqual([".wrangler/state", ".local/dev"]);
     execSync(advice ?? expect.unreachable(), { cwd: dir });
     linkObjectsFolder(dir);
-    expect([BARE, NPM].map(read)).toEqual([command, command]);
+    expect([BARE, LOCAL].map(read)).toEqual([folder, folder]);
   },
 );
 
@@ -47,7 +47,7 @@ it("replaces the user's own link only if it leads to no data", () => {
   expect(linkObjectsFolder(dir)).toContain("links to");
   expect(read(BARE)).toBe("mine");
   rmSync(join(dir, ".wrangler/mine"), { recursive: true });
-  write(NPM, "data");
+  write(LOCAL, "data");
   expect(linkObjectsFolder(dir)).toContain("linked to mine");
   expect(read(BARE)).toBe("data");
 });

@@ -1,7 +1,7 @@
 /**
  * @module
- * Keeps a checkout's Durable Objects with the databases that they describe. `npm run dev` stores them in `.local/dev`.
- * A bare Wrangler always uses `.wrangler/state`, which therefore becomes a link to that folder.
+ * Keeps a checkout's Durable Objects with the databases that they describe. They belong in `.local/dev`, but
+ * Wrangler always uses `.wrangler/state`, which therefore becomes a link to that folder.
  */
 import * as fs from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -11,8 +11,7 @@ const STATE = ".wrangler/state";
 const OBJECTS = ".local/dev";
 /** The files that Wrangler writes even if the Worker has stored nothing. */
 const BOOKKEEPING = /^v3\/observability\/|(?:^|\/)(?:metadata\.sqlite(?:-\w+)?|\.DS_Store)$/;
-const RISK =
-  "npm run dev and npx wrangler dev run different Durable Objects on the same databases, and can return old values.";
+const RISK = `Wrangler does not run the Durable Objects in ${OBJECTS}, which belong to the databases, and can return old values.`;
 
 /** Links the folders, unless that would delete or hide data. Returns a message for the user, or null. */
 export function linkObjectsFolder(root: string): string | null {
@@ -35,7 +34,7 @@ function link(root: string): string | null {
   if (fs.existsSync(state) && fs.realpathSync(state) === fs.realpathSync(objects)) return null;
   const mustMove = hasData(state);
   if (mustMove && hasData(objects))
-    return `Warning: both ${STATE} and ${OBJECTS} have data, so ${RISK} Stop this command, and move one folder away. To keep the objects of npm run dev: mv ${STATE} ${STATE}.old. To keep those of npx wrangler dev: mv ${OBJECTS} ${OBJECTS}.old. To start empty, delete ${STATE} and .local.`;
+    return `Warning: both ${STATE} and ${OBJECTS} have data, so ${RISK} Stop this command, and move one folder away. To keep the objects in ${OBJECTS}: mv ${STATE} ${STATE}.old. To keep those in ${STATE}: mv ${OBJECTS} ${OBJECTS}.old. To start empty, delete ${STATE} and .local.`;
   if (mustMove && isLink(state))
     return `Warning: ${STATE} links to ${fs.realpathSync(state)}, so ${RISK} Stop this command, and move the contents of that folder into ${OBJECTS}.`;
   const oldTarget = isLink(state) ? fs.readlinkSync(state) : null;

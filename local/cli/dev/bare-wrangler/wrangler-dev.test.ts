@@ -55,10 +55,11 @@ function addFile(name: string, text: string): void {
   onTestFinished(() => rmSync(join(clone, name)));
 }
 
-async function wranglerDev(variables: NodeJS.ProcessEnv = {}) {
+async function wranglerDev(variables: NodeJS.ProcessEnv = {}, command = "npx wrangler dev") {
+  const [program = "", ...args] = command.split(" ");
   const port = await reservePort();
   // It gets its own process group, as in a terminal.
-  const child = spawn("npx", ["wrangler", "dev", `--port=${port}`, "--inspector-port=0"], {
+  const child = spawn(program, [...args, `--port=${port}`, "--inspector-port=0"], {
     cwd: clone,
     env: { ...env, ...variables },
     detached: true,
@@ -117,10 +118,11 @@ it("leaves no process after Ctrl-C or kill -9, and keeps the data", async () => 
     "Ctrl-C": (npxPid) => signal(-npxPid, "SIGINT"),
     "kill -9 of Wrangler": () => signal(runningStack().worker.pid, "SIGKILL"),
     "kill -9 of npx": (npxPid) => signal(npxPid, "SIGKILL"),
+    "kill -9 of npm run dev": (npmPid) => signal(npmPid, "SIGKILL"),
   };
   let stored: string | null = null;
   for (const [name, stop] of Object.entries(stops)) {
-    const { pid } = await wranglerDev();
+    const { pid } = await wranglerDev({}, name.includes("npm") ? "npm run dev --" : undefined);
     const stack = runningStack();
     if (stored !== null) expect(await (await callKey(stack)).text()).toBe(stored);
     expect((await callKey(stack, { method: "PUT", body: name })).ok).toBe(true);

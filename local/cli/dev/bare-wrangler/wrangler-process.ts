@@ -19,9 +19,9 @@ import {
 const ANCESTORS_MAX = 8;
 const POLL_MS = 250;
 const WRANGLER_CLI = /\/wrangler-dist\/cli\.js$/;
-/** The processes between a user's shell and Wrangler's CLI: npx, its shell, and Wrangler's own wrapper script. */
+/** The processes between a user's shell and Wrangler's CLI: npm or npx, its shell, and Wrangler's own wrapper script. */
 const LAUNCHER =
-  /^(?:npm exec|\S*sh -c) ["']?wrangler\b[^&;|]*$|^\S*node .*bin\/wrangler(?:\.js)? /;
+  /^npm run dev\b|^(?:npm exec|\S*sh -c) ["']?wrangler\b[^&;|]*$|^\S*node .*bin\/wrangler(?:\.js)? /;
 
 export interface WranglerProcess {
   readonly pid: number;
@@ -49,9 +49,9 @@ export function isDryRun(args: readonly string[]): boolean {
   return ["--dry-run", "--dry-run=true"].includes(args[at] ?? "") && args[at + 1] !== "false";
 }
 
-/** Returns a warning if the stack's own Worker already runs in Wrangler, which `npm run dev` starts through a wrapper. */
+/** Returns a warning if the stack's own Worker already runs in Wrangler. */
 export function secondWranglerWarning({ worker, url }: StackFile): string | null {
-  return [worker.pid, ...childPids(worker.pid)].some((pid) => wranglerArguments(pid) !== null)
+  return wranglerArguments(worker.pid) !== null
     ? `Another wrangler dev already serves this checkout at ${url}. Each runs its own Durable Objects on the same data, so stop one of them with Ctrl-C.`
     : null;
 }

@@ -56,10 +56,7 @@ export async function startSideWorker(options: SideWorkerOptions): Promise<SideW
   const args = prepareWorker(project, entry, await hashSecret(secret));
   args.push(...(await reserveWranglerPorts(project, args)));
   const proxyState = createProxyState(project.dir);
-  let onReady = (_origin: string) => {};
-  const ready = new Promise<string>((resolve) => {
-    onReady = resolve;
-  });
+  const { promise: ready, resolve: onReady } = Promise.withResolvers<string>();
   let output: string | null = "";
   const watch = urlWatcher(onReady);
   const stop = new AbortController();

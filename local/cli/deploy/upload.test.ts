@@ -4,7 +4,7 @@ import { describe, it, onTestFinished, vi } from "vitest";
 import { unstable_readConfig } from "wrangler";
 import { QUIET_WRANGLER_ENV } from "../../command-support/shell-environment.ts";
 import { createTempDir } from "../../testing/temp-dir.ts";
-import { upload } from "./wrangler.ts";
+import { upload } from "./upload.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 
@@ -39,7 +39,7 @@ describe("wrangler", () => {
     };
     const form = join(folder, "form");
     const args = ["--dry-run", "--outfile", form];
-    expect(await upload(ROOT, { env: null, secrets, args })).toBe(0);
+    expect(await upload(ROOT, { region: null, secrets, args })).toBe(0);
     const [, metadata = ""] =
       /name="metadata"[\s\S]*?\r\n\r\n([\s\S]*?)\r\n--/.exec(readFileSync(form, "utf8")) ?? [];
     const { bindings } = JSON.parse(metadata) as { readonly bindings: readonly Binding[] };

@@ -9,7 +9,7 @@ import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { maskUserData } from "../../../shared/kernel/store-calls/provider-errors.ts";
 import { evictionWarning, isEvictionOn } from "../../../shared/redis/eviction.ts";
 import { restApi } from "../../../shared/redis/rest-api.ts";
-import type { Problem } from "./preflight.ts";
+import type { ConfigIssue } from "../project/config-checks.ts";
 
 export interface RedisDatabase {
   /** A label for messages, such as `REDIS_NODES node-1`. */
@@ -21,7 +21,7 @@ export interface RedisDatabase {
 const TIMEOUT_MS = 5000;
 const ACCOUNT_API_URL = "https://api.upstash.com";
 
-/** Lists the configured Redis databases. Malformed values are skipped, because `preflight.ts` reports them. */
+/** Lists the configured Redis databases. Malformed values are skipped, because `value-checks.ts` reports them. */
 export function redisDatabases(values: Readonly<Record<string, string>>): readonly RedisDatabase[] {
   const { redis, redisNodes, redisShards } = readStores(values);
   return [
@@ -31,29 +31,45 @@ export function redisDatabases(values: Readonly<Record<string, string>>): readon
   ];
 }
 
+/** @param shell may hold the credentials of the Upstash account */
+export async function checkDatabases(
+  databases: readonly RedisDatabase[],
+  { UPSTASH_EMAIL: email, UPSTASH_API_KEY: apiKey }: NodeJS.ProcessEnv,
+): Promise<ConfigIssue[]> {
+  if (databases.length === 0) return [];
+  const issues = await Promise.all([
+    findUnreachableDatabases(databases),
+    checkEviction(databases),
+    email && apiKey ? databasesWithReadRegions(databases, { email, apiKey }) : [],
+  ]);
+  return issues.flat();
+}
+
 /** Reports the databases that do not respond to a PING with their token. */
 export async function findUnreachableDatabases(
   databases: readonly RedisDatabase[],
-): Promise<readonly Problem[]> {
+): Promise<readonly ConfigIssue[]> {
   const failures = await Promise.all(databases.map(ping));
   return failures.flatMap((failure, index) => {
     const name = databases[index]?.name ?? "";
     const fix = "correct its URL and token, or upgrade its plan if it has reached a limit";
-    return failure === null ? [] : [{ what: `${name} does not respond: ${failure}`, fix }];
+    return failure === null
+      ? []
+      : [{ isError: true, problem: `${name} does not respond: ${failure}`, fix }];
   });
 }
 
 /** Warns about the databases that have eviction on. One that does not say counts as having it off. */
-export async function evictionNotes(
-  databases: readonly RedisDatabase[],
-): Promise<readonly string[]> {
+async function checkEviction(databases: readonly RedisDatabase[]): Promise<ConfigIssue[]> {
   const replies = await Promise.all(
     databases.map((database) =>
       restApi(database)([["INFO"]], AbortSignal.timeout(TIMEOUT_MS)).catch(() => []),
     ),
   );
   const evicting = databases.filter((_, at) => isEvictionOn(String(replies[at])));
-  return evicting.length === 0 ? [] : [evictionWarning(evicting.map(({ name }) => name))];
+  if (evicting.length === 0) return [];
+  const problem = evictionWarning(evicting.map(({ name }) => name));
+  return [{ isError: false, problem, fix: "turn eviction off" }];
 }
 
 export interface Account {
@@ -67,7 +83,7 @@ export interface Account {
 export async function databasesWithReadRegions(
   databases: readonly RedisDatabase[],
   { email, apiKey, apiUrl = ACCOUNT_API_URL }: Account,
-): Promise<readonly Problem[]> {
+): Promise<readonly ConfigIssue[]> {
   const response = await fetch(`${apiUrl}/v2/redis/databases`, {
     headers: { authorization: `Basic ${Buffer.from(`${email}:${apiKey}`).toString("base64")}` },
     signal: AbortSignal.timeout(TIMEOUT_MS),
@@ -75,7 +91,8 @@ export async function databasesWithReadRegions(
   if (!response.ok) {
     return [
       {
-        what: `the Upstash account could not be checked: its API returned HTTP ${response.status}`,
+        isError: true,
+        problem: `the Upstash account could not be checked: its API returned HTTP ${response.status}`,
         fix: "correct UPSTASH_EMAIL and UPSTASH_API_KEY",
       },
     ];
@@ -90,7 +107,8 @@ export async function databasesWithReadRegions(
       if (regions.length === 0) return [];
       return [
         {
-          what: `${name} has read regions (${regions.join(", ")})`,
+          isError: true,
+          problem: `${name} has read regions (${regions.join(", ")})`,
           fix: "remove the read regions in the Upstash console, or use a database without them",
         },
       ];

@@ -1,6 +1,11 @@
 import { describe, it } from "vitest";
+import {
+  deploy,
+  REQUIRED_SECRETS,
+  secretListCommand,
+  secretsFile,
+} from "../deploy/test/fixture.ts";
 import { readSecretsFile } from "./secrets-file.ts";
-import { deploy, REQUIRED_SECRETS, secretListCommand, secretsFile } from "./test/fixture.ts";
 
 const SHA256 = "26ecdbf1331f4456e7aaf5c28a1917234a6c7745e447196c7147b1322a5a6702";
 const SECRETS = {
@@ -159,7 +164,7 @@ describe("npm run deploy -- --secrets-file", () => {
     expect([code, uploaded]).toEqual([1, null]);
   });
 
-  it("uploads unknown names with a note, including a likely typo that Cloudflare already has", async ({
+  it("uploads unknown names with a warning, including a likely typo that Cloudflare already has", async ({
     expect,
   }) => {
     const secrets = { ...SECRETS, SENTRY_DSN: "a", SESSION_SECRET: "b", WEBHOOK: "c" };
@@ -169,9 +174,9 @@ describe("npm run deploy -- --secrets-file", () => {
       network: "databases answer",
     });
     expect(JSON.parse(uploaded ?? output)).toEqual(secrets);
-    expect(output).toContain("note: The Worker does not read a secret named SENTRY_DSN.\n");
+    expect(output).toContain("The Worker does not read a secret named SENTRY_DSN.\n");
     expect(output).toContain(
-      "note: The Worker does not read a secret named WEBHOOK. Did you mean WEBHOOKS?",
+      "The Worker does not read a secret named WEBHOOK. Did you mean WEBHOOKS?",
     );
   });
 });

@@ -1,7 +1,7 @@
 /**
  * @module
- * Reads the file given to `npm run deploy -- --secrets-file`: a JSON object, or lines as in `.dev.vars`. The values are
- * checked and uploaded exactly as read: shell variables do not override them, and `$` has no special meaning. Any part
+ * Reads the file given to `--secrets-file`: a JSON object, or lines as in `.dev.vars`. `deploy` checks and uploads the
+ * values exactly as read: shell variables do not override them, and `$` has no special meaning. Any part
  * of the file that is not uploaded causes an error or a note.
  */
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";

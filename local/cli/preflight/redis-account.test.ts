@@ -46,7 +46,7 @@ describe("the databases of a deployment", () => {
       { name: "three", url: hangsUp, token: "secret" },
       { name: "four", url: overQuota, token: "secret" },
     ]);
-    expect(problems.map(({ what }) => what)).toEqual([
+    expect(problems.map(({ problem }) => problem)).toEqual([
       "two does not respond: HTTP 401",
       "three does not respond: it cannot be reached",
       "four does not respond: HTTP 403 (ERR plan limits for ***)",
@@ -72,11 +72,11 @@ describe("the databases of a deployment", () => {
     ];
     const account = { email: "me@x.org", apiKey: "k", apiUrl };
     expect(await databasesWithReadRegions(databases, account)).toMatchObject([
-      { what: "REDIS_NODES a has read regions (us-east-2)" },
+      { problem: "REDIS_NODES a has read regions (us-east-2)" },
     ]);
     const wrong = await databasesWithReadRegions(databases, { ...account, apiKey: "x" });
     expect(wrong).toMatchObject([
-      { what: "the Upstash account could not be checked: its API returned HTTP 401" },
+      { problem: "the Upstash account could not be checked: its API returned HTTP 401" },
     ]);
   });
 });
