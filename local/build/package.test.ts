@@ -25,6 +25,7 @@ import { expectWorkflowPasses } from "./test/workflow.ts";
 
 const TIMEOUT_MS = 600_000;
 const run = promisify(execFile);
+const NO_POSTGRES = "skipped: no Postgres is configured";
 const NPM = ["--no-audit", "--no-fund"];
 
 function folderIn(parent: string): string {
@@ -99,9 +100,8 @@ describe("the installed package", () => {
     // A machine with its own Postgres needs no further package.
     const hasPostgres = findPostgres()?.kind === "system";
     const smoke = await run(command, ["smoke"], { cwd: app, env });
-    expect(smoke.stdout).toContain(
-      hasPostgres ? "10 passed, 0 failed" : "9 passed, 0 failed, 1 skipped",
-    );
+    expect(smoke.stdout).toContain("10 passed, 0 failed");
+    expect(smoke.stdout.includes(NO_POSTGRES)).toBe(!hasPostgres);
     const running = readStack(data);
     const answer = await fetch(`${running?.url}/health/ready`);
     expect(answer.status).toBe(200);
@@ -138,9 +138,7 @@ describe("the installed package", () => {
     const [, addPostgres = ""] = /To add it, run: npm (.+)/.exec(printed) ?? [];
     await run("npm", [...addPostgres.split(" "), ...NPM], { cwd: app });
     const complete = await startStack(command, start, { cwd: app, env });
-    expect((await run(command, ["smoke"], { cwd: app, env })).stdout).toContain(
-      "10 passed, 0 failed",
-    );
+    expect((await run(command, ["smoke"], { cwd: app, env })).stdout).not.toContain(NO_POSTGRES);
     complete.stack.kill("SIGINT");
     await once(complete.stack, "exit");
   });

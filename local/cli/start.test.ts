@@ -24,7 +24,6 @@ function run(script: string, ...argv: readonly string[]): Promise<RunResult> {
 
 const SCRIPTS = [
   "start.ts",
-  "dev/service.ts",
   "exec/main.ts",
   "../testing/test.ts",
   "../testing/check.ts",
@@ -39,7 +38,7 @@ describe("every command", () => {
     async (script, { expect }) => {
       const [help, wrong] = await Promise.all([run(script, "--help"), run(script, "--hepl")]);
       expect(help).toMatchObject({ code: 0, stderr: "" });
-      expect(help.stdout).toContain("Usage: np");
+      expect(help.stdout).toMatch(/Usage: (npm|node) /);
       expect(wrong).toMatchObject({ code: 2, stdout: "" });
       expect(wrong.stderr).toContain("Unknown option --hepl.");
     },

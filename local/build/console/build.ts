@@ -16,7 +16,6 @@ import { readStack } from "../../stack/stack-file.ts";
 import {
   addFaults,
   buildConsole,
-  FAULTS_VARIABLE,
   WORKER_ONLY_VARIABLE,
 } from "../../stack/supervisor/console-files.ts";
 import { writePrebuiltReference } from "./api-reference.ts";
@@ -50,9 +49,7 @@ async function startDatabases(): Promise<void> {
 
 async function build(): Promise<void> {
   // Fault injection is enabled only under `wrangler dev`, and targets the local stack whose databases the Worker uses.
-  const faultsUrl = isDev
-    ? (process.env[FAULTS_VARIABLE] ?? readStack(DATA_DIR)?.faults.url)
-    : undefined;
+  const faultsUrl = isDev ? readStack(DATA_DIR)?.faults.url : undefined;
   await buildConsole(ROOT, { dir, isLocal: faultsUrl !== undefined });
   if (faultsUrl !== undefined) await addFaults(dir, faultsUrl);
   // Wrangler lists the assets only after its own builds.

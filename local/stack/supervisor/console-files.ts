@@ -22,12 +22,6 @@ const TARGET = "es2022";
 export const SWAGGER_UI = join("console", "swagger-ui");
 
 /**
- * Environment variable with the URL of the fault endpoint. Set for `build.ts` when `wrangler dev` runs on a local
- * stack.
- */
-export const FAULTS_VARIABLE = "CONSOLE_FAULTS_URL";
-
-/**
  * Environment variable that makes `build.ts` skip the console. Set when wrangler only bundles the Worker, so that the
  * pages of a running `wrangler dev` stay untouched.
  */

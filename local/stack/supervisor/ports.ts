@@ -45,8 +45,6 @@ export const controlPort = (base: number): number => base + 2 * NODES_MAX + 1;
 export const relayPort = (base: number, index: number): number => base + 2 * NODES_MAX + 2 + index;
 /** The port of an additional isolate. The first isolate uses the base port. */
 export const isolatePort = (base: number, index: number): number => base + 2 + index;
-/** The port of `wrangler dev`, next to the stack's own Worker on the base port. */
-export const devPort = (base: number): number => base + 1;
 
 /** Checks that `--port` and `--redis-port` are in range and do not overlap. Returns the problem, or `null`. */
 export function validatePortBases({ port, redisPort }: PortBases): string | null {
