@@ -33,9 +33,18 @@ export interface Findings
  */
 const CONFIRM_AFTER_MS = 30_000;
 
+const CAUSE_DETAILS: Readonly<Record<string, string>> = {
+  outbox_stalled:
+    "Messages of a store's batches have waited five minutes for their topic. They are not lost. The Worker's log names the store, and the store's stats say why.",
+  usage_error:
+    "The library throws for a mistake in the app's code or configuration. Search the Worker's log for usage_error.",
+};
+
 // @alert wrong_secret, not_configured: A feature fails: a secret, variable or Durable Object is missing or malformed |
 //   The response's `configuration`, or the log, names it. Run `npx wrangler secret put NAME`, correct the variable or
 //   [declare the Durable Object](docs/getting-started.md#durable-objects), then deploy
+// @alert usage_error: A route or handler fails: the library throws for a mistake in your code or configuration | Search
+//   the log for `usage_error`, and make the change that it names. Roll back if it followed a deployment
 // @alert redis_empty: Everyone is signed out, and boards are empty | [Restore the main
 //   Redis](docs/recovery.md#the-main-redis-is-empty)
 // @alert consumer_stopped: Jobs wait, because nobody polls their group | If `stats()` shows `isPauseInherited`,
@@ -73,9 +82,8 @@ export function evaluateAlerts(
       .map(({ pattern, cause }) => ({
         cause,
         detail:
-          cause === "outbox_stalled"
-            ? "Messages of a store's batches have waited five minutes for their topic. They are not lost. The Worker's log names the store, and the store's stats say why."
-            : `Requests to ${pattern} are failing. See the Worker's log for the errors.`,
+          CAUSE_DETAILS[cause] ??
+          `Requests to ${pattern} are failing. See the Worker's log for the errors.`,
         labels: { pattern },
       })),
     ...stopped.map(({ of, group }) => ({

@@ -4,6 +4,7 @@ import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { getExecutionContext, type Invocation } from "../http/hono/execution-context.ts";
 import { type MiddlewareOutcome, monitoringHook } from "../http/hono/monitoring-hook.ts";
 import { toHono } from "../http/hono-routes.ts";
+import { countMistakes } from "../http/metrics/count-mistakes.ts";
 import { createMountableApp } from "../http/mountable-routes.ts";
 import { recordMetrics } from "../http/perform.ts";
 import { toProblem } from "../http/problems/common-problems.ts";
@@ -28,6 +29,7 @@ export type * from "../http/hono/signature-types.ts";
  */
 export function monitoring(options?: MountOptions): Hono {
   monitoringHook.tell = recordOutcome;
+  countMistakes();
   const routes = monitoringRoutes({ isService: false });
   const paths = routes.map(({ path }) => path);
   return createMountableApp(toHono(routes), options, { paths, defaultTenant: MAIN_TENANT });

@@ -4,8 +4,10 @@
  * optional or has a default. Without this check a request context would be accepted, and the caller would read and
  * write the data of another `INSTANCE`.
  */
+
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { asRecord } from "../../shared/kernel/as-record.ts";
+import { reportMistake } from "../../shared/kernel/report-mistake.ts";
 import { warnOnce } from "../../shared/kernel/warnings.ts";
 
 /** The properties under which frameworks store an object that contains `env`. */
@@ -18,8 +20,10 @@ const OPTION_KEYS = ["tenant", "deadlineMs"];
 export function assertEnv(value: unknown, usage: string): asserts value is WorkerEnv {
   const mistake = describeMistake(value);
   if (mistake === null) return;
-  throw new TypeError(
-    `${usage} needs the Worker's env, but got ${mistake}. Import env from the module cloudflare:workers in SvelteKit 3, Astro and React Router. Otherwise pass c.env in Hono, getCloudflareContext().env in Next.js, or the second argument of your fetch handler. See docs/frameworks.md.`,
+  throw reportMistake(
+    new TypeError(
+      `${usage} needs the Worker's env, but got ${mistake}. Import env from the module cloudflare:workers in SvelteKit 3, Astro and React Router. Otherwise pass c.env in Hono, getCloudflareContext().env in Next.js, or the second argument of your fetch handler. See docs/frameworks.md.`,
+    ),
   );
 }
 

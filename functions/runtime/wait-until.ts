@@ -13,6 +13,7 @@
 
 import { builtinModule } from "../../shared/client/platform/builtin-module.ts";
 import { registeredRuntime } from "../../shared/config/exported-objects.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { SpanSource } from "../../shared/kernel/batching/current-request.ts";
 import { shareInTick } from "../../shared/kernel/batching/share-in-tick.ts";
 import { sleep } from "../../shared/kernel/time.ts";
@@ -21,6 +22,7 @@ import { warnOnce } from "../../shared/kernel/warnings.ts";
 export type WaitUntil = (work: Promise<unknown>) => void;
 
 export interface WorkersModule {
+  readonly env?: WorkerEnv;
   readonly waitUntil?: WaitUntil;
   readonly tracing?: Tracing;
 }

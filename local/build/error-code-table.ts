@@ -20,6 +20,7 @@ const CLIENT_CODES: Readonly<Record<ClientCode, Row>> = {
   bad_path: ["0", "library, client"],
   no_answer: ["0", "client"],
   not_the_service: ["any status", "client"],
+  usage_error: ["500", "library, client"],
 };
 
 type UndeclaredCode = Exclude<

@@ -3,7 +3,7 @@
  * Generates the client's types from the service's OpenAPI document. Each operation takes one line, which keeps diffs
  * small and editors fast.
  */
-import { isGuard } from "../../shared/client/methods/unknown-options.ts";
+import { isGuard, isGuardHeader } from "../../shared/client/methods/unknown-options.ts";
 
 /** The part of the document that the types need. */
 export interface ApiDocument {
@@ -74,7 +74,7 @@ export function clientTypes({ paths = {} }: ApiDocument, regenerateCommand: stri
   const lines = operations.map(({ route, operation, codes }) => {
     const own = codes.filter((code) => !common.includes(code));
     const fields = [
-      { name: "input", type: inputType(operation), isRequired: true },
+      { name: "input", type: inputType(route, operation), isRequired: true },
       { name: "data", type: dataType(operation), isRequired: true },
       { name: "code", type: union(own.map(quoted)), isRequired: true },
     ];
@@ -108,7 +108,7 @@ export function problemsByStatus({ responses }: Operation): { code: string; stat
   );
 }
 
-function inputType({ parameters = [], requestBody }: Operation): string {
+function inputType(route: string, { parameters = [], requestBody }: Operation): string {
   const fields: Field[] = [];
   for (const location of ["path", "query", "header"]) {
     const own = parameters.filter(
@@ -127,7 +127,7 @@ function inputType({ parameters = [], requestBody }: Operation): string {
     const isRequired = parts.some((part) => part.isRequired);
     fields.push({
       name: location === "header" ? "headers" : location,
-      type: objectType(parts, INPUT),
+      type: objectType(parts, INPUT, (name) => isGuard(name) || isGuardHeader(route, name)),
       isRequired,
     });
   }
@@ -215,14 +215,15 @@ function recordType(schema: Schema, direction: Direction): string {
   return `Record<string, ${inner(typeof additionalProperties === "object" ? additionalProperties : {})}>`;
 }
 
-/** A policy's `period` is no guard, and a `reservation` comes from a result whose type is optional. */
-const mayBeUndefined = (name: string) =>
-  !isGuard(name) || name === "period" || name === "reservation";
-
-function objectType(fields: readonly Field[], { isInput }: Direction): string {
+/** @param rejectsUndefined whether the client throws if this field of an input is `undefined` */
+function objectType(
+  fields: readonly Field[],
+  { isInput }: Direction,
+  rejectsUndefined = isGuard,
+): string {
   const texts = fields.map(({ name, type, isRequired, description }) => {
     const propertyName = /^[A-Za-z]\w*$/.test(name) ? name : quoted(name);
-    const optional = isInput && mayBeUndefined(name) ? `?: ${type} | undefined` : `?: ${type}`;
+    const optional = isInput && !rejectsUndefined(name) ? `?: ${type} | undefined` : `?: ${type}`;
     return `${comment(description)}${propertyName}${isRequired ? `: ${type}` : optional}`;
   });
   return texts.length === 0 ? "{}" : `{ ${texts.join("; ")} }`;

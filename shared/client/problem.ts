@@ -68,7 +68,7 @@ export function isUnavailable({ code, retryable, overQuota = false }: Problem): 
 }
 
 /** Errors that the client detects itself. */
-export type ClientCode = "bad_path" | "no_answer" | "not_the_service";
+export type ClientCode = "bad_path" | "no_answer" | "not_the_service" | "usage_error";
 
 /** Every code in `docs/errors.md`, so that a misspelled one does not compile. */
 export type ErrorCode =

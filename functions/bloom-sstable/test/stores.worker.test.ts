@@ -33,13 +33,13 @@ describe.for(Object.entries(TRANSPORTS))("one store per customer, %s", ([, conne
   });
 
   it("rejects a prefix that would list too much or too little", async ({ expect }) => {
-    for (const options of [
-      "trial:",
-      { prefix: null },
-      { prefx: "a" },
-      { prefix: "ü".repeat(11) },
+    for (const [options, code] of [
+      ["trial:", "usage_error"],
+      [{ prefix: null }, "bad_query"],
+      [{ prefx: "a" }, "usage_error"],
+      [{ prefix: "ü".repeat(11) }, "bad_query"],
     ]) {
-      await expect(connect().stores(options as never)).rejects.toMatchObject({ code: "bad_query" });
+      await expect(connect().stores(options as never)).rejects.toMatchObject({ code });
     }
   });
 
@@ -102,7 +102,7 @@ describe.for(Object.entries(TRANSPORTS))("one store per customer, %s", ([, conne
       { id: undefined },
     ];
     for (const args of [...mistakes.map((mistake) => [mistake]), [{}, "a"]]) {
-      await expect(store.destroy(...(args as []))).rejects.toMatchObject({ code: "bad_query" });
+      await expect(store.destroy(...(args as []))).rejects.toMatchObject({ code: "usage_error" });
     }
     for (const rest of ["?prefix=a", "/keys/..", "/keys/"]) {
       const init = { method: "DELETE", headers: { Authorization: `Bearer ${inject("apiKey")}` } };

@@ -1,4 +1,5 @@
 /** @module Types and checks for the callbacks that an app passes to a middleware or a mount. */
+import { reportMistake } from "../../../shared/kernel/report-mistake.ts";
 
 /**
  * The fallback when an app's types cannot be inferred: TypeScript does not pass them to a middleware created inside
@@ -19,8 +20,10 @@ export function checkCallbacks<Name extends string>(
   for (const name of names) {
     const type = typeof options[name];
     if (type === "function" || type === "undefined") continue;
-    throw new TypeError(
-      `\`${name}\` must be a function that takes the context, not a value of the type ${type}`,
+    throw reportMistake(
+      new TypeError(
+        `\`${name}\` must be a function that takes the context, not a value of the type ${type}`,
+      ),
     );
   }
 }

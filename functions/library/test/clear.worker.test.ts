@@ -47,9 +47,12 @@ describe.for(Object.entries(TRANSPORTS))("clear %s", ([, transport]) => {
     const store = transport().store(newName());
     await store.set("a", 1);
     const mistakes = ["a", [], null, { prefix: undefined }, { prefx: "b" }, { limit: 1 }];
-    for (const options of [...mistakes, { prefix: "", maxPages: 0 }]) {
-      await expect(store.clear(options as never)).rejects.toMatchObject({ code: "bad_query" });
+    for (const options of mistakes) {
+      await expect(store.clear(options as never)).rejects.toMatchObject({ code: "usage_error" });
     }
+    await expect(store.clear({ prefix: "", maxPages: 0 })).rejects.toMatchObject({
+      code: "bad_query",
+    });
     expect(await keysIn(store)).toEqual(["a"]);
   });
 });

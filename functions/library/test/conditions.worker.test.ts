@@ -204,7 +204,9 @@ describe("a mistake", () => {
         { version: 1 },
         Promise.resolve(entry),
       ]) {
-        expect(await outcome(write(key, { ifUnchanged }))).toBe("bad_query");
+        expect(await outcome(write(key, { ifUnchanged }))).toBe(
+          ifUnchanged === undefined ? "usage_error" : "bad_query",
+        );
       }
       for (const second of [{ ifVersion: entry.version }, { ifAbsent: true }]) {
         expect(await outcome(write(key, { ifUnchanged: entry, ...second }))).toBe("bad_query");

@@ -68,7 +68,7 @@ describe.for(Object.entries(TRANSPORTS))("a counter %s", ([, transport]) => {
       ["4", TAKE, { code: "not_a_number", problem: { key: KEY } }],
       [4, { min: 6, max: 5 }, { code: "bad_body" }],
       [4, { max: Number.NaN }, { code: "bad_body" }],
-      [4, { by: -5, minimum: 0 }, { code: "bad_query" }],
+      [4, { by: -5, minimum: 0 }, { code: "usage_error" }],
     ] as const)("leaves %j unchanged by %o", async ([value, options, error], { expect }) => {
       const store = await storeWith(value);
       const before = await store.entry(KEY);

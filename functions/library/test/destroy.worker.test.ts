@@ -76,7 +76,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       await create(kv, name);
       for (const argument of ["ann", undefined, ["ann"], { key: "ann" }]) {
         await expect(open(kv, name).destroy(argument as never)).rejects.toMatchObject({
-          code: "bad_query",
+          code: "usage_error",
           detail: expect.stringContaining(`destroy erases the whole ${kind}`),
         });
       }

@@ -42,7 +42,7 @@ describe.for(Object.entries(TRANSPORTS))("many keys %s", ([, transport]) => {
   it("list rejects an order where the store has none", async ({ expect }) => {
     // @ts-expect-error: only `kv.store` has `reverse`
     await expect(transport().ring.list({ reverse: true })).rejects.toMatchObject({
-      code: "bad_query",
+      code: "usage_error",
     });
   });
 });

@@ -219,7 +219,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, connect]) => {
 
   it("kv.request returns an error for an input that it cannot read", async () => {
     const pending = connect().request("GET /line-streams/topics", null as never);
-    expect((await pending).error?.code).toBe("bad_query");
+    expect((await pending).error?.code).toBe("usage_error");
   });
 });
 

@@ -1,8 +1,10 @@
 /**
  * @module
  * Every public method of the library, with a valid call of it. The types fail to compile if a method or an option is
- * missing, and `slips.worker.test.ts` compares both with what exists at run time.
+ * missing, and `slips.worker.test.ts` compares both with what exists at run time. `slips-types.test.ts` compiles the calls.
  */
+
+import type { ComputedDefinition } from "../../../shared/client/patterns/rate-limiting/methods.ts";
 import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
 import type {
   BatchIncrement,
@@ -10,33 +12,41 @@ import type {
   BatchMessage,
   BatchPut,
   Group,
+  GroupDefinition,
   HeldLock,
   Kv,
   Leaderboard,
+  LeaderboardDefinition,
   OutgoingMessage,
   RateLimit,
   Score,
   Sessions,
   Store,
   Topic,
+  TopicDefinition,
 } from "../index.ts";
-import { BOARD, POLICY } from "./transports.ts";
 
 /** An argument, an option or a field, with a valid value. */
 export type Part =
   | { readonly kind: Kind; readonly valid: unknown }
-  | { readonly kind: "options" | "record"; readonly fields: Fields }
-  | { readonly kind: "list"; readonly item: Part };
+  | { readonly kind: "options" | "record"; readonly fields: Fields; readonly required?: object }
+  | { readonly kind: "list"; readonly item: Part; readonly mayBeUndefined?: true };
 
-/** A `guard` selects, guards or counts, and a `setting` may be undefined. A `result` is a function that returns a value. */
+/** A `guard` must not be undefined, and a `setting` may be. A `result` is a function that returns a value. */
 type Kind = "key" | "guard" | "setting" | "value" | "result" | "callback" | "other";
 
 type Fields = Readonly<Record<string, Part>>;
 
+/** The names of the fields, except those that a type declares only to reject them. */
+type Usable<Of> = {
+  [Name in keyof Of]-?: [Required<Of>[Name]] extends [never] ? never : Name;
+}[keyof Of];
+
 const part = (kind: Kind) => (valid: unknown) => ({ kind, valid });
 const [guard, setting, other] = [part("guard"), part("setting"), part("other")];
 const list = (item: Part): Part => ({ kind: "list", item });
-const record = <Of>(fields: Record<keyof Of, Part>): Part => ({ kind: "record", fields });
+const optionalList = (item: Part): Part => ({ kind: "list", item, mayBeUndefined: true });
+const record = <Of>(fields: Record<Usable<Of>, Part>): Part => ({ kind: "record", fields });
 const options = <Given extends Fields>(fields: Given) => ({ kind: "options" as const, fields });
 
 const key = part("key")("a");
@@ -55,9 +65,57 @@ const HELD = { held: guard({ proof: "main/a/1" }) };
 const VERSION = { ifUnchanged: guard({ version: "1" }), ifVersion: guard("1") };
 const CONDITIONS = { ...VERSION, ifAbsent: guard(true) };
 const INCREMENT = { by: amount, min: amount, max: amount, ttlMs: ms };
-const MESSAGE = { key, delayMs: ms, deliverAt: setting(new Date()) };
-const RANKING = { ...CALL, window: guard("daily"), period: guard("current") };
+const MESSAGE = { key, delayMs: ms, deliverAt: guard(new Date()) };
+const RANKING = { ...CALL, window: setting("daily"), period: setting("current") };
 const call = options(CALL);
+
+const POLICY = { algorithm: "gcra", limit: 5, windowMs: 60_000 } as const;
+const revision = setting(1);
+
+/** A definition. `required` is the valid one that each field is tried with. */
+const definition = <Of>(required: object, fields: Record<Usable<Of>, Part>): Part => ({
+  kind: "options",
+  fields,
+  required,
+});
+
+const boardDefinition = definition<LeaderboardDefinition>(
+  { mode: "set" },
+  {
+    mode: other("set"),
+    order: setting("asc"),
+    tie: setting("latest"),
+    windows: setting(["daily"]),
+    rankMode: setting("ordinal"),
+    dense: setting(true),
+    timeZone: setting("UTC"),
+    revision,
+  },
+);
+const topicDefinition = definition<TopicDefinition>(
+  {},
+  { retentionMs: ms, maxLength: setting(1), partitions: setting(1), revision },
+);
+const groupDefinition = definition<GroupDefinition>(
+  {},
+  {
+    from: setting("earliest"),
+    visibilityMs: ms,
+    maxDeliveries: setting(1),
+    ordered: setting(true),
+    revision,
+  },
+);
+const policyDefinition = definition<ComputedDefinition>(POLICY, {
+  algorithm: other("gcra"),
+  limit: other(1),
+  windowMs: other(1_000),
+  period: other("day"),
+  burst: setting(1),
+  timeZone: setting("UTC"),
+  onError: setting("open"),
+  revision,
+});
 
 /** The options of a method, which are its last parameter. */
 type OptionsOf<Method> = Method extends (...given: infer Given) => unknown
@@ -68,7 +126,7 @@ type OptionsOf<Method> = Method extends (...given: infer Given) => unknown
 
 type Row<Method> = readonly [
   ...Part[],
-  { readonly kind: "options"; readonly fields: Record<keyof OptionsOf<Method>, Part> },
+  { readonly kind: "options"; readonly fields: Record<Usable<OptionsOf<Method>>, Part> },
 ];
 
 /** @template Plain the methods without options */
@@ -123,8 +181,8 @@ const store: Rows<Store, "destroy"> = {
       ...ONCE,
       ...HELD,
       checks: list(guardedKey),
-      increments: list(record<BatchIncrement>({ key, ...INCREMENT })),
-      send: list(record<BatchMessage>({ topic: key, payload: value, ...MESSAGE })),
+      increments: optionalList(record<BatchIncrement>({ key, ...INCREMENT })),
+      send: optionalList(record<BatchMessage>({ topic: key, payload: value, ...MESSAGE })),
     }),
   ],
   clear: [options({ ...PAGE, prefix: key, maxPages: amount })],
@@ -151,7 +209,7 @@ const topic: Rows<Topic, "group" | "destroy"> = {
   sendAll: [list(record<OutgoingMessage>({ payload: value, ...MESSAGE })), options(ONCE)],
   cancel: [key, call],
   stats: [call],
-  group: [key, other({})],
+  group: [key, groupDefinition],
   delayed: [options(SEARCH)],
   retained: [options({ ...SEARCH, since: guard(new Date()) })],
   deliverNow: [other({ id: "a", deliverAt: 1 }), call],
@@ -218,12 +276,12 @@ const root: Rows<Omit<Kv, Keyspace>, WithoutOptions> = {
   ],
   forget: [list(key)],
   lock: [key, callback, options({ ...LOCK, owner: setting("a") })],
-  leaderboard: [key, other(BOARD)],
+  leaderboard: [key, boardDefinition],
   leaderboards: [options(LIST)],
-  topic: [key, other({})],
+  topic: [key, topicDefinition],
   topics: [options(LIST)],
   limiter: [other({ ...POLICY, name: "a" }), options({ timeoutMs: ms })],
-  rateLimit: [key, other(POLICY), options({ timeoutMs: ms })],
+  rateLimit: [key, policyDefinition, options({ timeoutMs: ms })],
   sessions: [key],
   sessionUsers: [options(PAGE)],
   request: [other("GET /bloom-sstable/stores"), other({})],
@@ -246,3 +304,23 @@ export const HANDLES: Readonly<
   rateLimit: [(kv) => kv.rateLimit("a"), limit],
   sessions: [(kv) => kv.sessions("a"), sessions],
 };
+
+/** The fields that a record cannot do without. The others are tried one at a time, because some exclude each other. */
+export const REQUIRED = ["key", "value", "topic", "payload", "member", "score"];
+
+export function valid(part: Part): unknown {
+  if ("valid" in part) return part.valid;
+  if (part.kind === "list") return [valid(part.item)];
+  if (part.kind === "options") return part.required ?? {};
+  const fields = Object.entries(part.fields);
+  const required = fields.filter(([name]) => REQUIRED.includes(name));
+  const chosen = required.length > 0 ? required : fields.slice(0, 1);
+  return Object.fromEntries(chosen.map(([name, field]) => [name, valid(field)]));
+}
+
+/** What a field is tried with. */
+export function baseOf(part: Extract<Part, { fields: object }>): object {
+  // An operation has either `put` or `delete`, and a cursor of `clear` needs its prefix.
+  if ("put" in part.fields) return {};
+  return "maxPages" in part.fields ? { prefix: "" } : Object(valid(part));
+}

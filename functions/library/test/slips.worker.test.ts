@@ -12,7 +12,7 @@ import { rateLimit } from "../../rate-limiting/index.ts";
 import { fieldJson } from "../../session-store/fields.ts";
 import { session, withSession } from "../../session-store/index.ts";
 import { type Kv, KvError, patterns } from "../index.ts";
-import { HANDLES, NESTED_LOCK, type Part } from "./slips-table.ts";
+import { baseOf, HANDLES, NESTED_LOCK, type Part, valid } from "./slips-table.ts";
 import { newName, POLICY, TRANSPORTS } from "./transports.ts";
 
 class Price {
@@ -35,27 +35,14 @@ const LOST_PARTS = [
   new Price(),
 ];
 const BAD_VALUES = [() => 1, new Map(), Number.NaN, ...LOST_PARTS.map((part) => ({ a: [part] }))];
+/** Behaves like a `Temporal.Instant`, which this runtime may lack. */
+const TEMPORAL = {
+  [Symbol.toStringTag]: "Temporal.Instant",
+  valueOf() {
+    throw new TypeError("Do not use valueOf");
+  },
+};
 const NOT_OPTIONS = [60, "EX", null, [], Promise.resolve({}), new AbortController().signal];
-
-/** The fields that a record cannot do without. The others are tried one at a time, because some exclude each other. */
-const REQUIRED = ["key", "value", "topic", "payload", "member", "score"];
-
-function valid(part: Part): unknown {
-  if ("valid" in part) return part.valid;
-  if (part.kind === "list") return [valid(part.item)];
-  if (part.kind === "options") return {};
-  const fields = Object.entries(part.fields);
-  const required = fields.filter(([name]) => REQUIRED.includes(name));
-  const chosen = required.length > 0 ? required : fields.slice(0, 1);
-  return Object.fromEntries(chosen.map(([name, field]) => [name, valid(field)]));
-}
-
-/** What a field is tried with. */
-function baseOf(part: Extract<Part, { fields: object }>): object {
-  // An operation has either `put` or `delete`, and a cursor of `clear` needs its prefix.
-  if ("put" in part.fields) return {};
-  return "maxPages" in part.fields ? { prefix: "" } : Object(valid(part));
-}
 
 /** Whether `undefined` is a value here: a loader may find nothing, and a score may have no metadata. */
 const allowsUndefined = (name: string) => name === "cached" || name === "metadata";
@@ -75,7 +62,11 @@ function slips(part: Part, name: string): unknown[] {
     case "callback":
       return [undefined, {}];
     case "list":
-      return [undefined, new Set(), ...slips(part.item, name).map((item) => [item])];
+      return [
+        part.mayBeUndefined ? null : undefined,
+        new Set(),
+        ...slips(part.item, name).map((item) => [item]),
+      ];
     case "options":
     case "record": {
       const base = baseOf(part);
@@ -94,7 +85,11 @@ function slips(part: Part, name: string): unknown[] {
 function variants(part: Part): unknown[] {
   if (part.kind === "key") return [part.valid];
   if (part.kind === "setting") return [part.valid, undefined];
-  if (part.kind === "list") return variants(part.item).map((item) => [item]);
+  if (part.kind === "list")
+    return [
+      ...variants(part.item).map((item) => [item]),
+      ...(part.mayBeUndefined ? [undefined] : []),
+    ];
   if ("valid" in part) return [part.valid];
   const base = baseOf(part);
   return Object.entries(part.fields).flatMap(([field, inner]) =>
@@ -146,7 +141,7 @@ async function errorOf(call: () => unknown): Promise<unknown> {
 
 const isSlip = (error: unknown) =>
   error instanceof KvError
-    ? error.status === 400
+    ? error.status === 400 || error.code === "usage_error"
     : /must be JSON, which cannot hold/.test(`${error}`);
 
 const describeCall = (given: unknown[]) =>
@@ -188,8 +183,27 @@ describe.for(Object.entries(HANDLES))("%s", ([, [open, rows]]) => {
 
     const last = row.at(-1);
     if (last?.kind !== "options" || name === "destroy") return;
+    it("does not blame the visitor for an option that is undefined", async () => {
+      const guards = Object.entries(last.fields).filter(([, { kind }]) => /key|guard/.test(kind));
+      for (const [option] of guards) {
+        const { error } = await attempt(row.map(valid).with(-1, { [option]: undefined }));
+        expect(error).toMatchObject({ status: 500, detail: expect.stringContaining(option) });
+      }
+    });
+
+    it("rejects a Temporal value with 400, and names the option", async () => {
+      const times = Object.keys(last.fields).filter((one) =>
+        /Ms$|^(at|deliverAt|from|since)$/.test(one),
+      );
+      for (const option of times) {
+        const { error } = await attempt(row.map(valid).with(-1, { [option]: TEMPORAL }));
+        expect(error).toMatchObject({ status: 400, detail: expect.stringContaining(option) });
+      }
+    });
+
     it("has no option that the table lacks", async () => {
       const { error } = await attempt(row.map(valid).with(-1, { unheardOf: 1 }));
+      expect(error).toMatchObject({ code: "usage_error", status: 500 });
       const listed = /It takes (.*)\.$/.exec(`${error}`)?.[1]?.split(", ");
       expect(listed?.sort()).toEqual(Object.keys(last.fields).sort());
     });
@@ -228,7 +242,8 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       ["PUT /cache-aside/items/{id}", { body: { tags: new Set() } }, "this Set at tags"],
     ] as const) {
       const { error } = await request(route, { path, ...input });
-      expect(error).toMatchObject({ status: 400, detail: expect.stringContaining(detail) });
+      const status = /got |no option|If-Match/.test(detail) ? 500 : 400;
+      expect(error).toMatchObject({ status, detail: expect.stringContaining(detail) });
     }
     const item = { path, body: { key: undefined } };
     expect((await request("PUT /cache-aside/items/{id}", item)).error).toBeUndefined();

@@ -44,7 +44,7 @@ const leaderboard: Story = async (kv, name) => {
     idempotencyKey: "match-1",
   });
   await refused(board.submit("ada", 0.5), { code: "score_range" });
-  await refused(board.submit("ada", 1, { tag: 1 } as never), { code: "bad_query" });
+  await refused(board.submit("ada", 1, { tag: 1 } as never), { code: "usage_error" });
   await refused(board.submit("ada", 1, { idempotencyKey: "a b" }), { code: "bad_header" });
   await refused(board.top({ limit: 0 }), { code: "bad_query", errors: [{ at: "query.limit" }] });
   await refused(all(board.top({ window: "daily" })), { code: "no_such_window" });

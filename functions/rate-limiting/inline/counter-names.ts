@@ -11,6 +11,7 @@
  */
 
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
+import { reportMistake } from "../../../shared/kernel/report-mistake.ts";
 import { isGlobalScope } from "../../runtime/is-global-scope.ts";
 import { hasLevels, isGcra, type Policy } from "../policy.ts";
 
@@ -89,8 +90,10 @@ function rejectContradiction(policy: Policy): void {
   const id = hasLevels(policy) ? `${policy.name} ${policy.algorithm}` : `${policy.counter}`;
   const limits = nameWithLimits(policy);
   if ((justCreated.get(id) ?? limits) !== limits)
-    throw new TypeError(
-      `rateLimit: two policies with different numbers are called "${policy.name}", so they would share one count. If they are plans of one policy, return them from a function: policies: () => [plan]. Otherwise give one another name, under which it counts from zero.`,
+    throw reportMistake(
+      new TypeError(
+        `rateLimit: two policies with different numbers are called "${policy.name}", so they would share one count. If they are plans of one policy, return them from a function: policies: () => [plan]. Otherwise give one another name, under which it counts from zero.`,
+      ),
     );
   if (justCreated.size === 0) void Promise.resolve().then(() => justCreated.clear());
   justCreated.set(id, limits);

@@ -2,6 +2,7 @@
  * @module
  * Sets up `@upstash/ratelimit` for a long-lived isolate, and translates its failures.
  */
+
 import { Ratelimit } from "@upstash/ratelimit";
 import { Redis } from "@upstash/redis/cloudflare";
 import { readMainRedis } from "../../../shared/config/main-redis.ts";
@@ -11,6 +12,7 @@ import {
   SUBREQUEST_LIMIT_CODE,
   UpstreamError,
 } from "../../../shared/kernel/errors.ts";
+import { reportMistake } from "../../../shared/kernel/report-mistake.ts";
 import { logProviderError } from "../../../shared/kernel/store-calls/provider-errors.ts";
 import { classifyRedisError, isRecognized } from "../../../shared/redis/classify-error.ts";
 import { COMMAND_SEPARATOR, SDK_OPTIONS } from "../../../shared/redis/rest-api.ts";
@@ -50,7 +52,7 @@ export function sdkRedis(
 /** @throws NotConfigured if `env` names no Redis database */
 export function createRatelimit(env: WorkerEnv, config: SdkConfig): SdkLimiter {
   const { redis, faults } = readMainRedis({ ...env });
-  if (redis === null) throw logAndReturn(new NotConfigured(faults.redis ?? ""));
+  if (redis === null) throw reportMistake(logAndReturn(new NotConfigured(faults.redis ?? "")));
   return new Ratelimit({
     ...config,
     redis: sdkRedis(redis, config.timeout),

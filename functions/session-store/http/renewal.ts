@@ -3,7 +3,9 @@
  * Decides whether a request's reads renew its session. The outermost middleware decides for everything behind it, because
  * it has already read the session when an inner one runs.
  */
+
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
+import { reportMistake } from "../../../shared/kernel/report-mistake.ts";
 
 /** Identifies a request. Its headers are the only object that Hono, `withSession` and `withVisitor` all receive. */
 type RequestHeaders = Pick<Headers, "get">;
@@ -28,8 +30,10 @@ interface Renewal {
 export function shouldRenew(headers: RequestHeaders, { option, inherited }: Renewal = {}): boolean {
   const renew = inherited ?? decisions.get(headers) ?? option ?? true;
   if (option === undefined || option === renew) return renew;
-  throw new TypeError(
-    `\`renew: ${option}\` cannot apply, because an outer session() or withSession has already read the session. Set the option there, or register this route before it.`,
+  throw reportMistake(
+    new TypeError(
+      `\`renew: ${option}\` cannot apply, because an outer session() or withSession has already read the session. Set the option there, or register this route before it.`,
+    ),
   );
 }
 

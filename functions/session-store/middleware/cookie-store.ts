@@ -2,6 +2,7 @@
  * @module
  * Reads and writes the session cookie through a framework's cookie store, which belongs to one request.
  */
+import { reportMistake } from "../../../shared/kernel/report-mistake.ts";
 import { type CookieContext, cookieValues, decodeForwarded, isCookieShaped } from "../cookie.ts";
 
 /** A framework's cookies for the current request, such as `event.cookies` in SvelteKit or `await cookies()` in Next.js. */
@@ -24,8 +25,10 @@ export interface CookieAttributes {
 
 export function assertCookieStore(store: CookieStore | undefined): void {
   if (typeof store?.get === "function" && typeof store.set === "function") return;
-  throw new TypeError(
-    "`cookies` must have the methods get and set. Pass event.cookies in SvelteKit, or `await cookies()` in Next.js.",
+  throw reportMistake(
+    new TypeError(
+      "`cookies` must have the methods get and set. Pass event.cookies in SvelteKit, or `await cookies()` in Next.js.",
+    ),
   );
 }
 

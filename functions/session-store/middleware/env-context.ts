@@ -7,6 +7,7 @@ import {
 } from "../../../shared/config/read-binding.ts";
 import { SESSION_SECRETS, type SessionSecret } from "../../../shared/config/session-settings.ts";
 import { partNames } from "../../../shared/config/split-variables.ts";
+import { reportMistake } from "../../../shared/kernel/report-mistake.ts";
 import { tracer } from "../../../shared/kernel/trace-hook.ts";
 import { monitoringHook } from "../../http/hono/monitoring-hook.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
@@ -27,8 +28,10 @@ function readOrigins(env: WorkerEnv): readonly string[] {
   const origins = parseOrigins(parts.join(" "));
   if (parts.every((part) => typeof part === "string") && origins.every(isOrigin)) return origins;
   throw logAndReturn(
-    new NotConfigured(
-      "SESSION_ORIGINS must be a string of origins like https://host, without *. Admit others with the options `origins` or `allowOrigin`.",
+    reportMistake(
+      new NotConfigured(
+        "SESSION_ORIGINS must be a string of origins like https://host, without *. Admit others with the options `origins` or `allowOrigin`.",
+      ),
     ),
   );
 }
@@ -53,8 +56,10 @@ export function checkDeadline(deadlineMs: unknown): void {
     deadlineMs <= DEADLINE_MS_MAX
   )
     return;
-  throw new RangeError(
-    `\`deadlineMs\` must be a number from ${DEADLINE_MS_MIN} to ${DEADLINE_MS_MAX}, not ${String(deadlineMs)}`,
+  throw reportMistake(
+    new RangeError(
+      `\`deadlineMs\` must be a number from ${DEADLINE_MS_MIN} to ${DEADLINE_MS_MAX}, not ${String(deadlineMs)}`,
+    ),
   );
 }
 

@@ -137,7 +137,7 @@ export const OPERATIONS: Readonly<
       send(create({ algorithm: "gcra", limit: 1_000_000, windowMs: 3_600_000, onError: "closed" }));
     const reserveAndSettle = async () => {
       const { data } = await send(reserve({ key, cost: 9 }));
-      await send(settle({ key, units: 3, reservation: data.reservation }));
+      await send(settle({ key, units: 3, reservation: data.reservation ?? "" }));
     };
     return [
       { id: "rate-check", name: "check", prepare, run: () => send(check({ key })) },

@@ -13,8 +13,14 @@ import type { Route } from "../call/routes.ts";
 import { rejectOwnKey } from "../patterns/key-value/retry-key.ts";
 import { KvError } from "../problem.ts";
 import { type Dispatch, requester } from "./invoke.ts";
-import { anything, CALL_OPTIONS, checkArguments, definition } from "./signature.ts";
-import { badOption, checkOptions, isGuard, undefinedGuard } from "./unknown-options.ts";
+import { anything, CALL_OPTIONS, checkArguments } from "./signature.ts";
+import {
+  badOption,
+  checkOptions,
+  isGuard,
+  isGuardHeader,
+  undefinedGuard,
+} from "./unknown-options.ts";
 
 const PARTS = ["path", "query", "headers", "body", "idempotencyKey", ...CALL_OPTIONS];
 
@@ -26,7 +32,7 @@ export function checkedRequester(dispatch: Dispatch): TypedCall {
   return (async (...given: [Route, Input?]) => {
     let input: Input;
     try {
-      input = checkInput(...checkArguments("request", [anything, definition], given));
+      input = checkInput(...checkArguments("request", [anything, anything], given));
     } catch (error) {
       if (error instanceof KvError) return { error: error.problem };
       throw error;
@@ -37,15 +43,13 @@ export function checkedRequester(dispatch: Dispatch): TypedCall {
 
 function checkInput(route: Route, input: Input = {}): Input {
   // `import` resends a write with the state of its earlier attempts.
-  const { writeInDoubt: _, ...parts } = input;
-  checkOptions("request", parts, PARTS);
-  checkIdempotencyKey(route, parts);
-  const { query, headers = {}, body } = parts;
+  checkOptions("request", input, input?.writeInDoubt ? [...PARTS, "writeInDoubt"] : PARTS);
+  checkIdempotencyKey(route, input);
+  const { query, headers = {}, body } = input;
   checkGuards(query);
   if (route.startsWith("POST ")) checkGuards(body);
   for (const [name, value] of Object.entries(headers)) {
-    const isCondition = !route.startsWith("GET ") && /^(If-|Kv-Fence)/i.test(name);
-    if (isCondition && value === undefined) throw undefinedGuard("request", name, value);
+    if (value === undefined && isGuardHeader(route, name)) throw undefinedGuard("request", name);
   }
   if (body === undefined || takesRawBody(route)) return input;
   try {
@@ -68,7 +72,7 @@ function checkIdempotencyKey(route: Route, input: Input): void {
 function checkGuards(fields: unknown): void {
   if (typeof fields !== "object") return;
   for (const [name, value] of Object.entries(asRecord(fields))) {
-    if (value === undefined && isGuard(name)) throw undefinedGuard("request", name, value);
+    if (value === undefined && isGuard(name)) throw undefinedGuard("request", name);
     if (Array.isArray(fields) || NESTED_FIELDS.includes(name)) checkGuards(value);
   }
 }

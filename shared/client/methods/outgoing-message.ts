@@ -12,5 +12,7 @@ export interface OutgoingMessage<Payload = unknown> {
   /** How long to wait before groups receive the message. At most 366 days. Backups omit all messages, even delayed ones. Default: 0. */
   delayMs?: number | undefined;
   /** Instead of `delayMs`: when groups receive it, as a `Date`, ISO 8601 or Unix milliseconds. A past time means now. */
-  deliverAt?: Time | undefined;
+  deliverAt?: Time;
+  /** A received or listed message cannot be sent as it is. Pick its `payload` and `key`. */
+  id?: never;
 }

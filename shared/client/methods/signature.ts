@@ -6,7 +6,7 @@
  */
 import { asRecord } from "../../kernel/as-record.ts";
 import { describeKind, isKey, KEY_RULE } from "../../kernel/key-rule.ts";
-import { badOption, checkIsObject, checkOptions } from "./unknown-options.ts";
+import { badOption, checkOptions, checkRecord, mistake } from "./unknown-options.ts";
 
 /** Returns the argument that the method gets. @throws KvError */
 export type Rule = (argument: unknown, method: string) => unknown;
@@ -31,13 +31,7 @@ export const key: Rule = (argument, method) => {
 
 export const callback: Rule = (argument, method) => {
   if (typeof argument === "function") return argument;
-  throw badOption(`${method} needs a function, not ${describeKind(argument)}.`);
-};
-
-/** The service rejects its unknown fields. */
-export const definition: Rule = (argument, method) => {
-  if (argument !== undefined) checkIsObject(method, argument);
-  return argument;
+  throw mistake(`${method} needs a function, not ${describeKind(argument)}.`);
 };
 
 export function listOf(rule: Rule): Rule {
@@ -53,23 +47,27 @@ export const keyOrKeys: Rule = (argument, method) =>
   (Array.isArray(argument) ? keys : key)(argument, method);
 
 /** @param nested the rules of options that hold records or lists of their own */
-export function options(known: readonly string[], nested: Record<string, Rule> = {}): Rule {
+export function options(known: readonly string[], nested?: Record<string, Rule>): Rule {
+  return fieldsRule(checkOptions, known, nested);
+}
+
+/** Like `options`, for an object that cannot be omitted, such as an operation of a batch. */
+export function record(known: readonly string[], nested?: Record<string, Rule>): Rule {
+  return fieldsRule(checkRecord, known, nested);
+}
+
+function fieldsRule(
+  check: typeof checkOptions,
+  known: readonly string[],
+  nested: Record<string, Rule> = {},
+): Rule {
   return (argument, method) => {
-    checkOptions(method, argument, known);
+    check(method, argument, known);
     for (const name in nested) {
       const value = asRecord(argument)[name];
       if (value !== undefined) nested[name]?.(value, `${method}'s ${name}`);
     }
     return argument;
-  };
-}
-
-/** Like `options`, for an object that cannot be omitted, such as an operation of a batch. */
-export function record(known: readonly string[], nested?: Record<string, Rule>): Rule {
-  const rule = options(known, nested);
-  return (argument, method) => {
-    checkIsObject(method, argument);
-    return rule(argument, method);
   };
 }
 
@@ -93,7 +91,7 @@ export function destroyOptions(
       asRecord(argument) === argument && (argument?.constructor?.name ?? "Object") === "Object";
     if (isPlain && Object.keys(asRecord(argument)).every((name) => known.includes(name)))
       return argument;
-    throw badOption(
+    throw mistake(
       `${method} erases the whole ${erases}, and takes no argument except { ${known.join(", ")} }. To remove ${toRemove}.`,
     );
   };
@@ -109,7 +107,7 @@ export function checkArguments<Arguments extends unknown[]>(
   if (method === "destroy" && given.length === 0) return given;
   const checked = rules.map((rule, index) => rule(given[index], method));
   if (given.length > rules.length && given.slice(rules.length).some((more) => more !== undefined)) {
-    throw badOption(
+    throw mistake(
       `${method} takes ${rules.length} argument${rules.length === 1 ? "" : "s"}, and would ignore the others. Pass several keys as an array, and wrap a callback in an arrow function.`,
     );
   }

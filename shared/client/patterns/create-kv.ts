@@ -26,7 +26,8 @@ import { type SessionStoreApi, sessionStoreApi } from "./session-store/methods.t
  * What `patterns(env)` and `createClient` return. Every method throws a `KvError` if its call is rejected or fails.
  *
  * A call also throws, before it sends anything, for an unknown option, a key that is not a string or a finite number, a value
- * that JSON would lose, or `undefined` in an option that selects, guards or counts, such as `prefix` or `ifVersion`.
+ * that JSON would lose, or `undefined` where leaving the option out could expose, delete or double something, drop a guard,
+ * or run work early. With `exactOptionalPropertyTypes`, such an `undefined` does not compile.
  *
  * Computed arguments need no special handling:
  *

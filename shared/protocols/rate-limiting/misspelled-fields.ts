@@ -3,7 +3,9 @@
  * Finds misspelled fields in the policies of the middleware and of `kv.limiter`. They cannot reject all unknown fields,
  * because a policy may be a row of the app's table of plans.
  */
+
 import { asRecord } from "../../kernel/as-record.ts";
+import { reportMistake } from "../../kernel/report-mistake.ts";
 
 /** A required field needs no check, because the policy is rejected without it. */
 function optionalFields(algorithm: unknown): string[] {
@@ -16,8 +18,10 @@ function optionalFields(algorithm: unknown): string[] {
 export function rejectMisspelledFields(policy: { readonly name: string }): void {
   const values = asRecord(policy);
   if (values["logOnly"])
-    throw new TypeError(
-      `The policy "${policy.name}" has no setting logOnly. Give it its own middleware: rateLimit({ policies, logOnly: true }).`,
+    throw reportMistake(
+      new TypeError(
+        `The policy "${policy.name}" has no setting logOnly. Give it its own middleware: rateLimit({ policies, logOnly: true }).`,
+      ),
     );
   for (const [field, value] of Object.entries(values)) {
     // A plan may well include a number of `revisions`.
@@ -27,7 +31,9 @@ export function rejectMisspelledFields(policy: { readonly name: string }): void 
       (known) => values[known] === undefined && isOneTypoAway(typed, known.toLowerCase()),
     );
     if (meant)
-      throw new TypeError(`The policy "${policy.name}" has no setting ${field}. Use ${meant}.`);
+      throw reportMistake(
+        new TypeError(`The policy "${policy.name}" has no setting ${field}. Use ${meant}.`),
+      );
   }
 }
 

@@ -139,7 +139,7 @@ describe.for(KINDS)("a lane of $kind messages", ({ delayMs }) => {
       const row = `CAST('${lane}' AS BLOB), ${position}, ${position - 1}, ${position}, 1, 2, NULL, x'${message}'`;
       expect(await store.sql(`INSERT INTO outbox VALUES (${row})`)).toEqual([]);
     }
-    const sent = [1, 2].map((payload) => ({ payload, key: "k", deliverAt }));
+    const sent = [1, 2].map((payload) => ({ payload, key: "k", ...(deliverAt && { deliverAt }) }));
     await store.kv.topic(topic).sendAll(sent, { idempotencyKey: "outbox-id1-2" });
     await store.crash();
     await store.ringAll();

@@ -36,7 +36,7 @@ type OptionsOf<Functions> = {
     : never;
 }[keyof Functions];
 
-/** The options that select, guard or count reject `undefined`, which would widen a call or drop its condition. */
+/** These reject `undefined`, because their absence could expose, delete or double something, drop a guard, or run work early. */
 type Guard =
   | (
       | "tenant"
@@ -50,19 +50,9 @@ type Guard =
       | "start"
       | "end"
       | "since"
-      | "window"
-      | "period"
     )
-  | (
-      | "ifVersion"
-      | "ifAbsent"
-      | "held"
-      | "checks"
-      | "increments"
-      | "send"
-      | "idempotencyKey"
-      | "reservation"
-    )
+  | ("ifVersion" | "ifAbsent" | "held" | "checks" | "idempotencyKey" | "reservation" | "deliverAt")
+  | ("If-Match" | "If-None-Match" | "Kv-Fence")
   | ("by" | "min" | "max" | "cost" | "maxPages");
 
 /** Also checks the options that callbacks such as `caller` return. */

@@ -8,6 +8,7 @@ import {
   keys,
   listOf,
   options,
+  type Rule,
   record,
   type Signatures,
 } from "../../methods/signature.ts";
@@ -26,3 +27,14 @@ export const BOARD_SIGNATURES: Signatures = {
   setMetadata: [key, anything, callOptions],
   destroy: [destroyOptions("board", "a member, use remove")],
 };
+
+export const boardDefinition: Rule = options([
+  "mode",
+  "order",
+  "tie",
+  "windows",
+  "rankMode",
+  "dense",
+  "timeZone",
+  "revision",
+]);

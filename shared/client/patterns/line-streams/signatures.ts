@@ -10,6 +10,7 @@ import {
   MESSAGE_OPTIONS,
   options,
   PAGE_OPTIONS,
+  type Rule,
   record,
   type Signatures,
 } from "../../methods/signature.ts";
@@ -43,3 +44,17 @@ export const GROUP_SIGNATURES: Signatures = {
   resume: [options(IDEMPOTENT)],
   destroy: [destroyOptions("group", "dead letters, use discard")],
 };
+
+export const topicDefinitionRule: Rule = options([
+  "retentionMs",
+  "maxLength",
+  "partitions",
+  "revision",
+]);
+export const groupDefinitionRule: Rule = options([
+  "from",
+  "visibilityMs",
+  "maxDeliveries",
+  "ordered",
+  "revision",
+]);

@@ -13,17 +13,16 @@ import { type Definition, ensureDefinition } from "../../methods/ensure-definiti
 import { type Dispatch, dispatcher, type Invoke, invoker } from "../../methods/invoke.ts";
 import { type IdempotentOptions, splitOptions } from "../../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../../methods/pages.ts";
-import {
-  anything,
-  checkArguments,
-  definition as definitionRule,
-  key as keyRule,
-  withChecks,
-} from "../../methods/signature.ts";
+import { anything, checkArguments, key as keyRule, withChecks } from "../../methods/signature.ts";
 import { newId } from "../../platform/new-id.ts";
 import { constantDispatcher } from "./constant-limit.ts";
 import { failOpen, hasFailedOpen } from "./fail-open.ts";
-import { LIMITER_SIGNATURES, limitOptions, RATE_LIMIT_SIGNATURES } from "./signatures.ts";
+import {
+  LIMITER_SIGNATURES,
+  limitOptions,
+  policyDefinition,
+  RATE_LIMIT_SIGNATURES,
+} from "./signatures.ts";
 
 export interface RateLimitingApi {
   /**
@@ -201,7 +200,7 @@ export interface ReserveOptions extends CallOptions, LimitOptions {
 
 export interface SettleOptions extends IdempotentOptions {
   /** The `reservation` that `reserve` returned. Only its first settlement counts. */
-  readonly reservation?: string | undefined;
+  readonly reservation?: string;
 }
 
 export type RateLimitResult = {
@@ -219,10 +218,15 @@ export type RateLimitResult = {
   failedOpen?: boolean | undefined;
 };
 
-export type ReserveResult = RateLimitResult & {
-  /** Present if `allowed`. Pass it to `settle`. */
-  reservation?: string;
-};
+export type ReserveResult = RateLimitResult &
+  (
+    | {
+        allowed: true;
+        /** Present if `allowed`. Pass it to `settle`. */
+        reservation: string;
+      }
+    | { allowed: false; reservation?: undefined }
+  );
 
 export type SettleResult = RateLimitResult & {
   /** The part of `units` that took effect: a refund never exceeds the usage, and a key owes at most `limit` units. */
@@ -251,9 +255,19 @@ export function rateLimitingApi(service: Service): RateLimitingApi {
     rateLimit: (...given) =>
       rateLimit(
         service,
-        ...checkArguments("rateLimit", [keyRule, definitionRule, limitOptions], given),
+        ...checkArguments("rateLimit", [keyRule, policyDefinition, limitOptions], given),
       ),
   };
+}
+
+/** Lets the compiler see that an allowed call has a reservation. */
+function toReserveResult({
+  reservation,
+  ...result
+}: RateLimitResult & { reservation?: string }): ReserveResult {
+  return reservation === undefined
+    ? { ...result, allowed: false }
+    : { ...result, allowed: true, reservation };
 }
 
 const LIMITER = "/rate-limiting/limiter";
@@ -280,7 +294,7 @@ function limiter(service: Service, policyInput: LimiterPolicy, defaults?: LimitO
       return invokerWithFallback(placeholderReservation)(`POST ${LIMITER}/reserve`, {
         ...call,
         body,
-      });
+      }).then(toReserveResult);
     },
 
     settle(key, units, options) {
@@ -375,7 +389,7 @@ function rateLimit(
         ...call,
         path,
         body,
-      });
+      }).then(toReserveResult);
     },
 
     settle(key, units, options) {

@@ -41,3 +41,13 @@ function limitSignatures(caller: Rule): Signatures {
 export const LIMITER_SIGNATURES: Signatures = limitSignatures(keyOrCaller);
 export const RATE_LIMIT_SIGNATURES: Signatures = limitSignatures(key);
 export const limitOptions: Rule = options(["timeoutMs"]);
+export const policyDefinition: Rule = options([
+  "algorithm",
+  "limit",
+  "windowMs",
+  "burst",
+  "period",
+  "timeZone",
+  "onError",
+  "revision",
+]);
