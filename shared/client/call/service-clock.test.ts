@@ -82,3 +82,28 @@ it.for<[string, Route, Input, number]>([
     expect(await send(route, input)).toBe(durationMs);
   },
 );
+
+it("does not take the time from a read, whose response may come from a cache", async () => {
+  const { aheadMs, send } = scripted(async () =>
+    Response.json({}, { headers: { "Kv-Time": `${Date.now() - 60_000}` } }),
+  );
+  for (const route of ["GET /leaderboard/boards/{board}/top", SET] as const)
+    await send(route, { path: { board: "b", key: "k" } });
+  expect(aheadMs).toEqual([null, 0]);
+});
+
+it.for([
+  [{ status: 201 }, 50],
+  [{ status: 503, outcome: "unknown" }, 2_500],
+  [{ status: 503, outcome: "not_applied" }, 2_500],
+  [{ status: 413, outcome: "unknown" }, 2_500],
+] as const)(
+  "after a dropped connection, an mset with the item %j ends after %d ms",
+  async ([item, durationMs]) => {
+    const { send } = scripted(async (nth) => {
+      if (nth === 1) throw new TypeError("fetch failed");
+      return Response.json({ items: [{ status: 200 }, item] });
+    });
+    expect(await send("POST /sharding-replica/mset")).toBe(durationMs);
+  },
+);

@@ -2,7 +2,7 @@
  * @module
  * Estimates the service's clock, by which a write expires in transit (`functions/http/request/sent-at.ts`).
  *
- * The estimate is the device's own clock until a response contradicts it, so a slow response cannot spoil a clock that is
+ * The estimate is the device's own clock until a write's response contradicts it, so a slow response cannot spoil a clock that is
  * right. A correction never puts it ahead of the service's, which would let a write outlive its call.
  */
 import { boundedCache } from "../../kernel/bounded-cache.ts";
