@@ -5,7 +5,12 @@
  */
 import { sleep } from "k6";
 import { b64decode, b64encode } from "k6/encoding";
-import { batchCalls, type Call, keyCalls } from "../../local/command-support/plain-requests.ts";
+import {
+  batchCalls,
+  type Call,
+  keyCalls,
+  replicaRead,
+} from "../../local/command-support/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { PARTLY_UNAVAILABLE, SETUP_FAILED } from "../protocol/k6-output.ts";
 import { pickWeighted, uniformRandom, zipf } from "../protocol/random.ts";
@@ -146,11 +151,14 @@ function request(service: Client, run: Run, index: number) {
 }
 
 function buildCall(run: Run, operation: number, key: number, index: number): Call {
-  if (operation === GET) return callsFor(run, key).get();
+  if (operation === GET) return replicaRead(keyName(run, key));
   if (operation === MGET) {
-    return batchCalls.mget({
-      keys: range(MGET_BATCH_SIZE).map((offset) => keyName(run, (key + offset) % KEY_COUNT)),
-    });
+    return batchCalls.mget(
+      {
+        keys: range(MGET_BATCH_SIZE).map((offset) => keyName(run, (key + offset) % KEY_COUNT)),
+      },
+      { read: "replica" },
+    );
   }
   const put = callsFor(run, key).put(valueFor(run.seed, key, index + 1));
   return { ...put, idempotencyKey: `lab-${run.id}-${index}` };

@@ -57,10 +57,8 @@ const FINAL_READS_TIMEOUT_MS = 60_000;
 export async function runTorture(settings: TortureSettings): Promise<TortureRun> {
   const { pattern, seed, clients, stack, signal, progress } = settings;
   const { isolates, key: apiKey } = stack();
-  const { readQuery, hasSessions, hasLocks, canExpire } = getProfile(pattern);
-  const services = isolates.map(
-    (url): KeyService => ({ url, apiKey, pattern, readQuery, hasSessions }),
-  );
+  const { hasSessions, hasLocks, canExpire } = getProfile(pattern);
+  const services = isolates.map((url): KeyService => ({ url, apiKey, pattern, hasSessions }));
   const keyPrefix = `${seed}-${Date.now().toString(36)}`;
   if (!hasLocks) for (const service of services) await waitUntilServing(service, keyPrefix, signal);
 

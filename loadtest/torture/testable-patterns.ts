@@ -5,9 +5,7 @@
 import { FAULT_KINDS, type FaultKind, losesData, losesNode } from "./faults/schedule.ts";
 
 interface PatternProfile {
-  /** Query string that makes a read linearizable. */
-  readonly readQuery: string;
-  /** Reads without `readQuery` guarantee read-your-writes and monotonic reads to each client (`Kv-Session`). */
+  /** Reads from a replica guarantee read-your-writes and monotonic reads to each client (`Kv-Session`). */
   readonly hasSessions: boolean;
   /** The pattern has locks instead of keys. */
   readonly hasLocks: boolean;
@@ -31,7 +29,6 @@ const NODE_FAULTS = FAULT_KINDS.filter((kind) => !RESHARDING_FAULTS.includes(kin
 
 /** The default: one node at a time may fail in any way and lose its data. */
 const DEFAULT_PROFILE: PatternProfile = {
-  readQuery: "",
   hasSessions: false,
   hasLocks: false,
   canExpire: false,
@@ -62,7 +59,6 @@ const PROFILES: Readonly<Record<string, Partial<PatternProfile>>> = {
   "distributed-lock": { hasLocks: true },
   "sharding-replica": {
     canExpire: true,
-    readQuery: "?read=primary",
     hasSessions: true,
     targets: ["shard-1-primary", "shard-2-primary", "shard-3-primary"],
     // A killed primary may lose its last writes, so the guarantees do not cover those faults.

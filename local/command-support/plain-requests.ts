@@ -65,6 +65,10 @@ export const keyCalls = (pattern: KeyPattern, key: string): ValueCalls => ({
   delete: bindRoute(`DELETE /${pattern}/keys/{key}`, { key }),
 });
 
+/** Reads a key of the shards from a replica. */
+export const replicaRead = (key: string): Call =>
+  bindRoute("GET /sharding-replica/keys/{key}", { key })({ read: "replica" });
+
 export const storeKeyCalls = (store: string, key: string): ValueCalls => ({
   get: bindRoute("GET /bloom-sstable/stores/{store}/keys/{key}", { store, key }),
   put: bindRoute("PUT /bloom-sstable/stores/{store}/keys/{key}", {

@@ -4,9 +4,9 @@ import { Key } from "../../http/key-value/schema.ts";
 import { Name } from "../../http/request/names.ts";
 
 export const ReadQuery = z.strictObject({
-  read: z.enum(["primary", "replica", "any"]).default("replica").meta({
+  read: z.enum(["primary", "replica", "any"]).default("primary").meta({
     description:
-      "`replica` reads from a replica, and falls back to the primary if the replica is behind the session. `primary` always reads from the primary. `any` treats the primary like one of the replicas.",
+      "`primary` returns the latest write. `replica` may return an older value, and falls back to the primary if the replica is behind the session. `any` treats the primary like one of the replicas.",
   }),
 });
 

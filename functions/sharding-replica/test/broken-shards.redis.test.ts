@@ -123,7 +123,7 @@ beforeEach(async () => {
 });
 
 const write = (value: string) => call("PUT", "/sharding-replica/keys/k", value);
-const read = async () => (await call("GET", "/sharding-replica/keys/k?read=primary")).text;
+const read = async () => (await call("GET", "/sharding-replica/keys/k")).text;
 const failOver = async (body?: string): Promise<unknown> =>
   JSON.parse((await call("POST", "/sharding-replica/shards/eu/failover", body)).text);
 const ACCEPT_LOSS = '{"acceptLoss":true}';
@@ -341,6 +341,22 @@ describe("a server that was once promoted", () => {
     expect((await write("2")).status).toBe(200);
     await expectBoth("up", "up");
   });
+});
+
+it("a plain read returns the latest write, although the replicas have stopped copying", async () => {
+  for (const { direct } of [first, second]) await direct.replicaof("NO", "ONE");
+  await write("2");
+  const readAll = async (query: string) => {
+    const items = async (...request: Parameters<typeof call>) =>
+      atob(JSON.parse((await call(...request)).text).items[0].valueBase64);
+    return [
+      (await call("GET", `/sharding-replica/keys/k${query}`)).text,
+      await items("POST", `/sharding-replica/mget${query}`, '{"keys":["k"]}'),
+      await items("GET", `/sharding-replica/keys${query}`),
+    ];
+  };
+  expect(await readAll("")).toEqual(["2", "2", "2"]);
+  expect(await readAll("?read=replica")).toEqual(["1", "1", "1"]);
 });
 
 describe("a replica of a quiet shard is down", () => {

@@ -8,7 +8,6 @@ export interface KeyService {
   readonly url: string;
   readonly apiKey: string;
   readonly pattern: string;
-  readonly readQuery: string;
   readonly hasSessions: boolean;
 }
 
@@ -44,11 +43,11 @@ export class KeyClient {
   }
 
   async send(key: string, request: KeyRequest, deadlineMs: number): Promise<Delivery> {
-    const { pattern, apiKey, readQuery } = this.#service;
+    const { pattern, apiKey } = this.#service;
     const {
       method,
       body,
-      query = method === "GET" && !request.isSessionRead ? readQuery : "",
+      query = method === "GET" && request.isSessionRead ? "?read=replica" : "",
     } = request;
     const session = this.#session === null ? {} : { "kv-session": this.#session };
     try {

@@ -14,6 +14,7 @@ import {
   keyCalls,
   lockCalls,
   policyCalls,
+  replicaRead,
   sessionCalls,
   storeKeyCalls,
   topicCalls,
@@ -73,7 +74,11 @@ export const OPERATIONS: Readonly<
       expectResult(data.items.filter(({ status }) => status === 200).length, keys.length);
     };
     return [
-      ...readAndWrite(send, (key) => keyCalls("sharding-replica", key), ["shard-get", "shard-put"]),
+      ...readAndWrite(
+        send,
+        (key) => ({ ...keyCalls("sharding-replica", key), get: () => replicaRead(key) }),
+        ["shard-get", "shard-put"],
+      ),
       { id: "shard-mget", prepare: () => send(batchCalls.mset({ items })), run: mget },
     ];
   },

@@ -20,6 +20,7 @@ export interface Cart {
 
 const CUSTOMERS = ["Ada", "Ben", "Cleo", "Dan", "Eva", "Finn", "Gus", "Hana", "Ida", "Jon"];
 const RECENT_READS_MAX = 30;
+const FROM_REPLICA = { read: "replica" } as const;
 
 const readColour = (isOld: boolean) => (isOld ? "var(--c5)" : "var(--soft)");
 
@@ -66,7 +67,7 @@ export class Shop {
 
   async #read(cart: Cart): Promise<void> {
     const { kv, trace } = this.#context;
-    const get = { path: { key: cart.key }, headers: cart.headers };
+    const get = { path: { key: cart.key }, query: FROM_REPLICA, headers: cart.headers };
     const { data, error, response } = await kv.request("GET /sharding-replica/keys/{key}", get);
     if (response === undefined || (error !== undefined && error.code !== "not_found")) return;
     keepSession(cart, response);
@@ -82,7 +83,10 @@ export class Shop {
     const { kv, trace } = this.#context;
     const expectedChanges = this.carts.map(({ changes }) => changes);
     const keys = this.carts.map(({ key }) => key);
-    const { data } = await kv.request("POST /sharding-replica/mget", { body: { keys } });
+    const { data } = await kv.request("POST /sharding-replica/mget", {
+      query: FROM_REPLICA,
+      body: { keys },
+    });
     if (data === undefined) return;
     const staleItems = data.items.filter(
       ({ status, valueBase64 = "" }, index) =>
