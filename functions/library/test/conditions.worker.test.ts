@@ -209,7 +209,10 @@ describe("a mistake", () => {
         );
       }
       for (const second of [{ ifVersion: entry.version }, { ifAbsent: true }]) {
-        expect(await outcome(write(key, { ifUnchanged: entry, ...second }))).toBe("bad_query");
+        // `delete` has no `ifAbsent`.
+        expect(await outcome(write(key, { ifUnchanged: entry, ...second }))).toMatch(
+          /bad_query|usage_error/,
+        );
       }
       expect(await outcome(write(key, { ifUnchanged: null }))).toBe(FAILED);
       await write(key, { ifUnchanged: entry });

@@ -306,7 +306,7 @@ export const HANDLES: Readonly<
 };
 
 /** The fields that a record cannot do without. The others are tried one at a time, because some exclude each other. */
-export const REQUIRED = ["key", "value", "topic", "payload", "member", "score"];
+const REQUIRED = ["key", "value", "topic", "payload", "member", "score"];
 
 export function valid(part: Part): unknown {
   if ("valid" in part) return part.valid;

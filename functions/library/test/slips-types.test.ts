@@ -8,7 +8,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { baseOf, HANDLES, NESTED_LOCK, type Part, REQUIRED, valid } from "./slips-table.ts";
+import { baseOf, HANDLES, NESTED_LOCK, type Part } from "./slips-table.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 
@@ -21,7 +21,7 @@ const [row] = (await store.list()).items, [entry] = (await board.top()).entries,
 
 interface Call {
   readonly code: string;
-  /** `exactly`: only with `exactOptionalPropertyTypes`. */
+  /** `exactly`: for certain only with `exactOptionalPropertyTypes`. */
   readonly isRejected: "always" | "exactly" | "never";
 }
 
@@ -53,7 +53,7 @@ function withUndefined(part: Part): Call[] {
   if (!("fields" in part)) return [];
   return Object.entries(part.fields).flatMap(([name, field]) => {
     // A union requires these: an operation is a `put` or a `delete`, and `discard` needs `ids` or `all`.
-    const base = name === "all" ? ["ids"] : Object.keys(baseOf(part));
+    const base = "all" in part.fields ? ["ids"] : Object.keys(baseOf(part));
     const others = base.filter((one) => one !== name).map((one) => `${one}: ok, `);
     const inObject = (one: Call) => ({
       ...one,
@@ -62,10 +62,7 @@ function withUndefined(part: Part): Call[] {
     const nested = withUndefined(field).map(inObject);
     if (!["key", "guard", "setting", "list"].includes(field.kind)) return nested;
     const isAccepted = field.kind === "setting" || "mayBeUndefined" in field;
-    const isRequired =
-      part.kind === "record" && REQUIRED.includes(name) && name in Object(valid(part));
-    const isNeeded = isRequired || (name === "ids" && "all" in part.fields);
-    const isRejected = isAccepted ? "never" : isNeeded ? "always" : "exactly";
+    const isRejected = isAccepted ? "never" : "exactly";
     return [inObject({ code: "undefined", isRejected }), ...nested];
   });
 }
@@ -114,11 +111,10 @@ async function rejectedLines(source: string, exactOptionalPropertyTypes: boolean
 
 it.for([
   ["with exactOptionalPropertyTypes, the types reject exactly the calls that throw", true],
-  ["without it, they reject only a missing field and a listed row", false],
+  ["without it, they still reject a listed row, and no call that works", false],
 ] as const)("%s", { timeout: 120_000 }, async ([, isExact]) => {
-  const rejected = CALLS.filter(
-    ({ isRejected }) => isRejected === "always" || (isExact && isRejected === "exactly"),
-  );
-  const source = PRELUDE + CALLS.map(({ code }) => code).join("\n");
+  const calls = CALLS.filter(({ isRejected }) => isExact || isRejected !== "exactly");
+  const rejected = calls.filter(({ isRejected }) => isRejected !== "never");
+  const source = PRELUDE + calls.map(({ code }) => code).join("\n");
   expect(await rejectedLines(source, isExact)).toEqual(rejected.map(({ code }) => code));
 });

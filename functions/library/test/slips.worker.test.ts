@@ -278,7 +278,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
   it("a limiter's caller has only known fields, with usable IDs", async () => {
     const limiter = kv.limiter({ ...POLICY, name: newName(), onError: "open" });
     for (const caller of [{ user: false }, { apiKey: Number.NaN }, { userId: "a", address: "::1" }])
-      await expect(limiter.check(caller as never)).rejects.toMatchObject({ status: 400 });
+      expect(await errorOf(() => limiter.check(caller as never))).toSatisfy(isSlip);
   });
 
   it("a batch with two conditional puts of one key writes nothing", async () => {

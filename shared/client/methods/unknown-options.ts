@@ -72,12 +72,12 @@ function checkFields(
         throw unknownOption(`${method} has no option ${name}. It takes ${known.join(", ")}.`);
     } else if (value === undefined) {
       if (isGuard(name)) throw undefinedGuard(method, name);
-    } else if (KEYS.has(name) && !isKey(value)) {
-      throw badOption(`${method}: ${name} ${KEY_RULE}, not ${describeKind(value)}.`);
     } else if (
       name === "held" ? !value : value === null && isGuard(name) && name !== "ifUnchanged"
     ) {
       throw badOption(missingValue(method, name, value));
+    } else if (KEYS.has(name) && !isKey(value)) {
+      throw badOption(`${method}: ${name} ${KEY_RULE}, not ${describeKind(value)}.`);
     } else if (typeof value === "object" && TIMES.test(name) && isTemporal(value)) {
       const conversion = name.endsWith("Ms") ? 'total("milliseconds")' : "epochMilliseconds";
       throw badOption(`${method}: ${name} cannot be a Temporal value. Pass its ${conversion}.`);
