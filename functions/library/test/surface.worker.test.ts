@@ -88,7 +88,7 @@ const rateLimit: Story = async (kv, name) => {
   await refused(limit.limited({ cursor: "x" }), { code: "bad_query" });
   expect(await limit.reset("ada")).toBeUndefined();
   expect(await limit.usage("ada")).toMatchObject({ remaining: 3 });
-  const { reservation } = await limit.reserve("ada", 3, { ttlMs: 60_000 });
+  const { reservation = "" } = await limit.reserve("ada", 3, { ttlMs: 60_000 });
   expect(await limit.reserve("ada", 1)).toMatchObject({ allowed: false });
   expect(await limit.settle("ada", 1, { reservation })).toMatchObject({ settled: 1, remaining: 2 });
   await refused(limit.check("ada", { cost: 4 }), { code: "cost_too_high" });
@@ -103,7 +103,7 @@ const limiter: Story = async (kv, name) => {
   expect(await limit.settle({ apiKey: "k" }, 3)).toMatchObject({ settled: 3, remaining: 0 });
   expect(await all(limit.limited())).toMatchObject([{ key: { apiKey: "k" } }]);
   expect(await limit.reset("ada")).toBeUndefined();
-  const { reservation } = await limit.reserve("ada", 3, { ttlMs: 60_000 });
+  const { reservation = "" } = await limit.reserve("ada", 3, { ttlMs: 60_000 });
   expect(await limit.settle("ada", 1, { reservation })).toMatchObject({ settled: 1, remaining: 2 });
   expect(await limit.usage("ada")).toMatchObject({ remaining: 2 });
   await refused(limit.check("ada", { cost: 4 }), { code: "cost_too_high" });

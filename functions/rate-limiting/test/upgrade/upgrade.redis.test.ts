@@ -92,7 +92,7 @@ describe.for(["redis", "durable-objects"])("the counts of 0.16.0 in %s", (store)
       const limited = [];
       for await (const { key } of limiter.limited()) limited.push(key);
       expect(new Set(limited), policy.name).toEqual(new Set(["ann"]));
-      const { reservation } = await limiter.reserve("bob", 1);
+      const { reservation = "" } = await limiter.reserve("bob", 1);
       expect(await limiter.usage("bob")).toMatchObject({ remaining: 0 });
       expect(await limiter.settle("bob", 0, { reservation })).toMatchObject({ remaining: 1 });
       expect(await limiter.settle("bob", -1)).toMatchObject({ remaining: 2 });
