@@ -271,8 +271,10 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
 function checkTimeout(timeoutMs: number | undefined): void {
   if (timeoutMs === undefined) return;
   if (typeof timeoutMs === "number" && timeoutMs >= 1 && timeoutMs <= CHECK_TIMEOUT_MS_MAX) return;
-  throw new RangeError(
-    `\`timeoutMs\` must be a number from 1 to ${CHECK_TIMEOUT_MS_MAX}, not ${String(timeoutMs)}`,
+  throw reportMistake(
+    new RangeError(
+      `\`timeoutMs\` must be a number from 1 to ${CHECK_TIMEOUT_MS_MAX}, not ${String(timeoutMs)}`,
+    ),
   );
 }
 
