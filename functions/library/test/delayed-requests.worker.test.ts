@@ -90,12 +90,12 @@ describe.for([0, HOUR_MS, -HOUR_MS])("with a clock that is %i ms ahead", (aheadM
     expect(await board.rank("ann")).not.toBeNull();
   });
 
-  it("a write after any response takes one request", async () => {
+  it("a read does not correct the clock, because a cache may have served it", async () => {
     const { kv, statuses } = recording(link);
     const store = kv.store(newName());
     await store.get("n");
     expect(await store.increment("n")).toBe(1);
-    expect(statuses).toEqual([404, 200]);
+    expect(statuses).toEqual([404, 409, 200]);
   });
 });
 
