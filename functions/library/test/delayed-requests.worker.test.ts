@@ -95,7 +95,7 @@ describe.for([0, HOUR_MS, -HOUR_MS])("with a clock that is %i ms ahead", (aheadM
     const store = kv.store(newName());
     await store.get("n");
     expect(await store.increment("n")).toBe(1);
-    expect(statuses).toEqual([404, 409, 200]);
+    expect(statuses).toEqual(aheadMs === 0 ? [404, 200] : [404, 409, 200]);
   });
 });
 
