@@ -11,7 +11,7 @@
 
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { warnOfFailure } from "../http/log.ts";
+import { warnOfFailure } from "../runtime/log.ts";
 import type { CacheEntry } from "./entry.ts";
 import { classifyFreshness } from "./freshness.ts";
 import { loadItems } from "./postgres/items.ts";

@@ -19,7 +19,7 @@ import {
   type WriteAttempt,
 } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { warnOfFailure } from "../http/log.ts";
+import { warnOfFailure } from "../runtime/log.ts";
 import { createOutboxScheduler, type OutboxScheduler } from "./outbox-scheduler.ts";
 import {
   DISK_FULL,

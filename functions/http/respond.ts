@@ -1,9 +1,9 @@
 import type { Context } from "hono";
+import { problemParts } from "../runtime/problem-reply.ts";
 import type { AppEnv } from "./app-env.ts";
 import { sendIfConnected } from "./client-disconnect.ts";
 import type { CallResult } from "./perform.ts";
 import { completeProblem, type ErrorReply } from "./problems/problem.ts";
-import { problemParts } from "./problems/problem-reply.ts";
 import type { EventsReply, Reply, ReplyHeaders } from "./reply.ts";
 
 export function respond(c: Context<AppEnv>, result: CallResult): Response {

@@ -10,7 +10,7 @@ import { asRecord } from "../../shared/kernel/as-record.ts";
 import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import { reportMistake } from "../../shared/kernel/report-mistake.ts";
-import { NotConfigured } from "./problems/not-configured.ts";
+import { NotConfigured } from "../runtime/not-configured.ts";
 
 /**
  * The tenant of the `session()` that is serving a request, or null if its lookup has found none. Whatever runs behind it

@@ -8,11 +8,11 @@ import { call, type Service } from "../../shared/client/call/call.ts";
 import type { Dispatch } from "../../shared/client/methods/invoke.ts";
 import type { Fetch } from "../../shared/client/platform/abortable.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
+import { missingPattern } from "../http/direct/missing-pattern.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { ownRequests } from "../http/metrics/own-calls.ts";
 import type { Caller } from "../http/request/principal.ts";
 import { findWaitUntil } from "../runtime/wait-until.ts";
-import { missingPattern } from "./missing-patterns.ts";
 
 /** Requests need an absolute URL. They never leave the isolate. */
 const ORIGIN = "https://patterns.invalid";

@@ -12,10 +12,10 @@ import {
   type WaitingMessages,
 } from "../../shared/protocols/outbox/topic-sender.ts";
 import type { RedisPort, RedisReply } from "../../shared/redis/port.ts";
-import { logFailure } from "../http/log.ts";
-import { NotConfigured } from "../http/problems/not-configured.ts";
 import { type Deps, depsFor, missingStore } from "../runtime/deps.ts";
 import { notBound, objectBinding } from "../runtime/durable-object-call.ts";
+import { logFailure } from "../runtime/log.ts";
+import { NotConfigured } from "../runtime/not-configured.ts";
 import { findWebhooksError, groupsToWake } from "./consumers/registry.ts";
 import { createContextWithStores } from "./http/request-context.ts";
 import { produce } from "./produce.ts";

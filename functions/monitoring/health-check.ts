@@ -16,10 +16,10 @@ import type {
 } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Totals } from "../../shared/protocols/metrics/totals.ts";
 import { integer } from "../../shared/redis/reply.ts";
-import { HUB_NOT_BOUND_MESSAGE, type MetricsHubStub } from "../http/metrics/hub-binding.ts";
-import { NotConfigured } from "../http/problems/not-configured.ts";
 import type { Deps, Stores } from "../runtime/deps.ts";
 import { callObject } from "../runtime/durable-object-call.ts";
+import { HUB_NOT_BOUND_MESSAGE, type MetricsHubStub } from "../runtime/metrics/hub-binding.ts";
+import { NotConfigured } from "../runtime/not-configured.ts";
 import { type Findings, listAlertLimits, markerKey } from "./alerts.ts";
 import { collectStoreStats } from "./collect-store-stats.ts";
 import { PROBE_TIMEOUT_MS } from "./probe.ts";

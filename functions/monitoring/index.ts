@@ -8,10 +8,10 @@ import { countMistakes } from "../http/metrics/count-mistakes.ts";
 import { createMountableApp } from "../http/mountable-routes.ts";
 import { recordMetrics } from "../http/perform.ts";
 import { toProblem } from "../http/problems/common-problems.ts";
-import { NotConfigured } from "../http/problems/not-configured.ts";
 import { DEADLINE_MS_DEFAULT } from "../http/request/headers.ts";
 import type { MountOptions } from "../http/request/principal.ts";
 import { depsFor } from "../runtime/deps.ts";
+import { NotConfigured } from "../runtime/not-configured.ts";
 import { monitoringRoutes } from "./routes.ts";
 
 export type * from "../http/hono/signature-types.ts";

@@ -2,7 +2,6 @@ import type { SettingError } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after } from "../../shared/kernel/time.ts";
-import { HUB_NOT_BOUND_MESSAGE } from "../http/metrics/hub-binding.ts";
 import { STORE_LIMITS } from "../http/problems/store-limits.ts";
 import type { Deps } from "../runtime/deps.ts";
 import {
@@ -12,6 +11,7 @@ import {
   type ObjectCallScope,
   objectBinding,
 } from "../runtime/durable-object-call.ts";
+import { HUB_NOT_BOUND_MESSAGE } from "../runtime/metrics/hub-binding.ts";
 import { getPostgres } from "../runtime/postgres.ts";
 
 export interface DependencyState {

@@ -17,7 +17,7 @@ import { TIMEOUT_MAX_MS } from "../../shared/kernel/store-calls/round-trip-time.
 import type { Timeouts } from "../../shared/kernel/store-calls/store-link.ts";
 import type { Hold } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { isTokenRejected } from "../../shared/redis/classify-error.ts";
-import { warnOfFailure } from "../http/log.ts";
+import { warnOfFailure } from "../runtime/log.ts";
 import { fromStoredTenant } from "../runtime/main-redis.ts";
 import { keepAliveFor } from "../runtime/wait-until.ts";
 import {

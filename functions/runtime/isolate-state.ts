@@ -7,18 +7,17 @@
 import { type Config, readConfig } from "../../shared/config/config.ts";
 import { duplicateDatabaseWarnings, redisDatabases } from "../../shared/config/databases.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
-import { expandScopes } from "../../shared/config/scopes-and-tenants.ts";
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import type { Clock, Random, Sleep } from "../../shared/kernel/time.ts";
 import { warnOnce } from "../../shared/kernel/warnings.ts";
 import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
-import { createDeliveryQueue } from "../http/metrics/delivery.ts";
-import { type MetricsFlush, metricsFlush } from "../http/metrics/flush.ts";
-import { findMetricsHub, type MetricsHubStub } from "../http/metrics/hub-binding.ts";
-import { type MetricsRegistry, metricsRegistry } from "../http/metrics/registry.ts";
-import { type Keyring, VERIFIED_KEYS_MAX, VERIFIED_TTL_MS } from "../http/request/auth.ts";
 import { createObjectLookup, type ObjectLookup } from "./durable-object-call.ts";
+import { createKeyring, type Keyring } from "./keyring.ts";
 import { mainDatabase } from "./main-redis.ts";
+import { createDeliveryQueue } from "./metrics/delivery.ts";
+import { type MetricsFlush, metricsFlush } from "./metrics/flush.ts";
+import { findMetricsHub, type MetricsHubStub } from "./metrics/hub-binding.ts";
+import { type MetricsRegistry, metricsRegistry } from "./metrics/registry.ts";
 import { requestIds } from "./new-id.ts";
 import { keepAliveFor } from "./wait-until.ts";
 
@@ -91,18 +90,6 @@ export function createIsolate(
           }),
     nextRequestId: requestIds(random),
   };
-}
-
-function createKeyring({ apiKeys }: Config): Keyring | null {
-  if (apiKeys === null) return null;
-  const principals = new Map(
-    apiKeys.map(({ id, sha256, tenant, scopes }) => [
-      sha256,
-      { keyId: id, tenant, scopes: expandScopes(scopes) },
-    ]),
-  );
-  const verified = boundedCache<never>({ entriesMax: VERIFIED_KEYS_MAX, ttlMs: VERIFIED_TTL_MS });
-  return { principals, verified };
 }
 
 function createCaches(): Caches {

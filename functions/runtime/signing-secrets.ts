@@ -1,6 +1,6 @@
 import type { Config } from "../../shared/config/config.ts";
 import type { SessionSecret } from "../../shared/config/session-settings.ts";
-import { NotConfigured } from "../http/problems/not-configured.ts";
+import { NotConfigured } from "./not-configured.ts";
 
 /**
  * Returns the deployment's signing secrets, newest first.

@@ -16,7 +16,7 @@ import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisReply } from "../../shared/redis/port.ts";
 import { nullable, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
-import { warnOfFailure } from "../http/log.ts";
+import { warnOfFailure } from "../runtime/log.ts";
 import type { SessionAccess } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { QUANTITY_MAX } from "./lifetime-policy.ts";

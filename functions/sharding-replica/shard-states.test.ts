@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../local/testing/stores/memory-sql.ts";
 import { SEQUENCES_PER_MS } from "../../shared/protocols/sharding-replica/sequence.ts";
-import { NotConfigured } from "../http/problems/not-configured.ts";
+import { NotConfigured } from "../runtime/not-configured.ts";
 import { computeLagMs, shardStates } from "./shard-states.ts";
 import { createFixture } from "./test/fixture.ts";
 

@@ -19,7 +19,7 @@ import { explainFailure } from "../../shared/redis/explain-failure.ts";
 import { explainDetached } from "../../shared/redis/replication.ts";
 import { text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
-import { NotConfigured } from "../http/problems/not-configured.ts";
+import { NotConfigured } from "../runtime/not-configured.ts";
 import { connectPrimary, keysOf, type ShardingContext } from "./context.ts";
 import probeWriteSource from "./redis/probe-write.lua";
 import { explainRejection } from "./rejected-writes.ts";

@@ -16,9 +16,9 @@ import { callerByKey, toHono } from "../http/hono-routes.ts";
 import { bundledTenants } from "../http/mountable-routes.ts";
 import { listRoutes } from "../http/not-found.ts";
 import { notFound, toProblem } from "../http/problems/common-problems.ts";
-import { NotConfigured } from "../http/problems/not-configured.ts";
 import { ErrorReply } from "../http/problems/problem.ts";
 import { respond, toErrorResult } from "../http/respond.ts";
+import { NotConfigured } from "../runtime/not-configured.ts";
 import type { TenantSource } from "../runtime/tenant-source.ts";
 
 /** Runs before routing, so that a caller without a key cannot even tell which patterns are served. */

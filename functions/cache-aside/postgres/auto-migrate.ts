@@ -20,7 +20,7 @@ import { jitteredPause } from "../../../shared/kernel/batching/jittered-pause.ts
 import { type BoundedCache, boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
-import { warnOfFailure } from "../../http/log.ts";
+import { warnOfFailure } from "../../runtime/log.ts";
 import SCHEMA from "./schema.sql";
 import { findItemsTable } from "./table-status.ts";
 

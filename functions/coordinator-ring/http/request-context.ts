@@ -22,13 +22,13 @@ import {
 } from "../../../shared/protocols/coordinator-ring/redis/redis-nodes.ts";
 import type { Call } from "../../http/endpoint.ts";
 import { firstTimeoutMs } from "../../http/key-value/timeout.ts";
-import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Deps, missingStore } from "../../runtime/deps.ts";
 import {
   callNamedObject,
   objectBinding,
   sharedObjectRead,
 } from "../../runtime/durable-object-call.ts";
+import { NotConfigured } from "../../runtime/not-configured.ts";
 import { rejectedTokens } from "../../runtime/rejected-tokens.ts";
 import { nodeTimeoutMaxMs } from "../../runtime/unmeasured-node.ts";
 import { type MapSource, type MapText, RingMapCache } from "../ring-map.ts";

@@ -5,9 +5,9 @@ import type { StoreTraffic } from "../../../shared/kernel/store-calls/store-traf
 import { after } from "../../../shared/kernel/time.ts";
 import { lockVoters } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
 import type { Call } from "../../http/endpoint.ts";
-import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { Deps } from "../../runtime/deps.ts";
 import { callNamedObject, objectBinding } from "../../runtime/durable-object-call.ts";
+import { NotConfigured } from "../../runtime/not-configured.ts";
 import type { CallSpace, LockContext, LockServerStub } from "../lock-calls.ts";
 
 const LOCK_SERVER = objectBinding<LockServerStub>("LOCK_SERVER");

@@ -6,8 +6,8 @@
 import { builtinModule } from "../../../shared/client/platform/builtin-module.ts";
 import { mistakeHook } from "../../../shared/kernel/report-mistake.ts";
 import { depsFor } from "../../runtime/deps.ts";
+import { warnThrottled } from "../../runtime/log.ts";
 import { tryImport, WORKERS_MODULE, type WorkersModule } from "../../runtime/wait-until.ts";
-import { warnThrottled } from "../log.ts";
 import { DEADLINE_MS_DEFAULT } from "../request/headers.ts";
 
 export function countMistakes(): void {

@@ -3,8 +3,8 @@ import type { Totals } from "../../../shared/protocols/metrics/totals.ts";
 import type { Stores } from "../../runtime/deps.ts";
 import { callObject } from "../../runtime/durable-object-call.ts";
 import type { Isolate } from "../../runtime/isolate-state.ts";
-import { NotConfigured } from "../problems/not-configured.ts";
-import { HUB_NOT_BOUND_MESSAGE } from "./hub-binding.ts";
+import { HUB_NOT_BOUND_MESSAGE } from "../../runtime/metrics/hub-binding.ts";
+import { NotConfigured } from "../../runtime/not-configured.ts";
 
 const HUB_TIMEOUT_MS = 1_000;
 

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
+import { LATENCY_BOUNDS_S, metricsRegistry } from "../../runtime/metrics/registry.ts";
 import { prometheusText } from "./prometheus.ts";
-import { LATENCY_BOUNDS_S, metricsRegistry } from "./registry.ts";
 
 const lines = (text: string, name: string) =>
   text.split("\n").filter((line) => line.startsWith(name));

@@ -6,7 +6,7 @@
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { FAILURE_COUNTER, type Gauge } from "../../../shared/protocols/metrics/health-signals.ts";
 import type { Counters, Totals } from "../../../shared/protocols/metrics/totals.ts";
-import { LATENCY_BOUNDS_S } from "./registry.ts";
+import { LATENCY_BOUNDS_S } from "../../runtime/metrics/registry.ts";
 
 export const PROMETHEUS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 

@@ -3,8 +3,8 @@
  * The responses of an operation: those that it declares, and the problems that every endpoint of its kind can return.
  */
 import * as z from "zod";
+import { WITH_RETRY_AFTER } from "../../runtime/problem-reply.ts";
 import type { EndpointSpec, ReplySpec } from "../endpoint.ts";
-import { WITH_RETRY_AFTER } from "../problems/problem-reply.ts";
 import { BINARY_CONTENT, type ResponseObject, toJsonSchema } from "./spec-types.ts";
 
 /** The schema of an error response. Some problems have additional members (RFC 9457 section 3.2). */

@@ -6,13 +6,13 @@ import { isKeyScope, type Scope } from "../../../shared/config/scopes-and-tenant
 import { RETRY_TIME_MIN_MS } from "../../../shared/kernel/attempts.ts";
 import { type Outcome, STORE_DOWN, UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { Deps } from "../../runtime/deps.ts";
+import { NotConfigured } from "../../runtime/not-configured.ts";
+import type { FieldError, Problem } from "../../runtime/problem-reply.ts";
 import type { Call, IncomingCall } from "../endpoint.ts";
 import { type Authentication, explainMalformedAuthorization } from "../request/auth.ts";
 import { ACCEPT_ENCODING, BrokenEncoding } from "../request/content-encoding.ts";
 import { Overloaded } from "../request/overloaded.ts";
-import { NotConfigured } from "./not-configured.ts";
 import { ErrorReply } from "./problem.ts";
-import type { FieldError, Problem } from "./problem-reply.ts";
 import { KNOWN_OUTAGE, STORE_LIMITS } from "./store-limits.ts";
 
 export function invalid(code: string, errors: readonly FieldError[]): ErrorReply {

@@ -6,8 +6,8 @@
 import type { Outcome, UpstreamError } from "../../../shared/kernel/errors.ts";
 import { isInstanceOf } from "../../../shared/kernel/isolate-wide.ts";
 import type { Deps } from "../../runtime/deps.ts";
+import type { Problem } from "../../runtime/problem-reply.ts";
 import { isMajorityDown, isMajorityUsedUp, rejectedTokens } from "../../runtime/rejected-tokens.ts";
-import type { Problem } from "./problem-reply.ts";
 import { KNOWN_OUTAGE, STORE_LIMITS, WRONG_TOKEN } from "./store-limits.ts";
 
 /** An error reply. It is a class so that `instanceof` can distinguish it from any successful result. */

@@ -9,7 +9,7 @@ import {
   SUBREQUEST_LIMIT_CODE,
 } from "../../../shared/kernel/errors.ts";
 import { MAX_REQUESTS, RATE_LIMITED } from "../../../shared/redis/classify-error.ts";
-import type { Problem } from "./problem-reply.ts";
+import type { Problem } from "../../runtime/problem-reply.ts";
 
 type StoreLimit = Pick<Problem, "detail" | "retryable" | "retryAfterMs" | "members">;
 

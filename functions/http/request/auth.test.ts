@@ -1,13 +1,8 @@
 import { createHash } from "node:crypto";
 import { describe, it } from "vitest";
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
-import {
-  authenticate,
-  explainMalformedAuthorization,
-  type Keyring,
-  type Principal,
-  VERIFIED_TTL_MS,
-} from "./auth.ts";
+import { type Keyring, type Principal, VERIFIED_TTL_MS } from "../../runtime/keyring.ts";
+import { authenticate, explainMalformedAuthorization } from "./auth.ts";
 
 const KEY = "key-1.a~b+c/d==";
 

@@ -5,32 +5,10 @@
  */
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
-import type { KeyScope } from "../../../shared/config/scopes-and-tenants.ts";
-import type { BoundedCache } from "../../../shared/kernel/bounded-cache.ts";
-
-export interface Principal {
-  /** The public name of the key. It may be logged. */
-  readonly keyId: string;
-  /** The tenant whose namespace the caller's names belong to. */
-  readonly tenant: string;
-  /**
-   * The granted scopes, including implied ones. Check them with `hasScope`, because they may be limited to certain
-   * patterns.
-   */
-  readonly scopes: ReadonlySet<KeyScope>;
-}
-
-export const VERIFIED_KEYS_MAX = 1_000;
-export const VERIFIED_TTL_MS = 60_000;
+import type { Keyring, Principal } from "../../runtime/keyring.ts";
 
 /** RFC 6750 section 2.1, one credential. The scheme may have any case (RFC 9110 section 11.1). */
 const BEARER = /^bearer +([A-Za-z0-9._~+/-]{1,512}=*)$/i;
-
-export interface Keyring {
-  /** The principals, keyed by the lower-case hex SHA-256 of their API key. */
-  readonly principals: ReadonlyMap<string, Principal>;
-  readonly verified: BoundedCache<Principal>;
-}
 
 export type Authentication =
   | { readonly kind: "known"; readonly principal: Principal }

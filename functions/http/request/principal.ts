@@ -12,8 +12,9 @@ import {
 } from "../../../shared/config/scopes-and-tenants.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
 import { reportMistake } from "../../../shared/kernel/report-mistake.ts";
+import type { Principal } from "../../runtime/keyring.ts";
 import { assertMainIsDefault, INHERITANCE_RULE } from "../tenant-option.ts";
-import type { Authentication, Principal } from "./auth.ts";
+import type { Authentication } from "./auth.ts";
 
 export interface Caller {
   /**

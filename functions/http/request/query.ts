@@ -1,4 +1,4 @@
-import type { FieldError } from "../problems/problem-reply.ts";
+import type { FieldError } from "../../runtime/problem-reply.ts";
 
 export type Query =
   | { readonly kind: "parsed"; readonly values: Readonly<Record<string, string>> }

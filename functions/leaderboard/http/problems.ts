@@ -1,5 +1,5 @@
 import { defineProblems } from "../../http/problems/problem.ts";
-import type { FieldError } from "../../http/problems/problem-reply.ts";
+import type { FieldError } from "../../runtime/problem-reply.ts";
 import { type BoardDefinition, findDifferences } from "../board-config.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
 import { BOARD_METADATA_MB_MAX, METADATA_BYTES_MAX } from "../submission.ts";

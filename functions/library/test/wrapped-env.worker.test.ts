@@ -4,13 +4,13 @@ import { Ratelimit } from "@upstash/ratelimit";
 import { Hono } from "hono";
 import { describe, it } from "vitest";
 import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
+import { createDirectService } from "../../http/direct/direct-service.ts";
 import { getLimiter } from "../../rate-limiting/limiter.ts";
 import { upstashRateLimit } from "../../rate-limiting/upstash/middleware.ts";
 import { depsFor } from "../../runtime/deps.ts";
 import { appRedis } from "../../runtime/main-redis.ts";
 import { envOrigins } from "../../session-store/middleware/env-context.ts";
 import { patterns } from "../index.ts";
-import { createDirectService } from "../patterns-of.ts";
 import { newName } from "./transports.ts";
 
 type Namespace = Pick<DurableObjectNamespace, "getByName">;

@@ -26,7 +26,7 @@ import {
   hasLimits,
   type TopicLimits,
 } from "../../../shared/protocols/line-streams/topic-config.ts";
-import { NotConfigured } from "../../http/problems/not-configured.ts";
+import { NotConfigured } from "../../runtime/not-configured.ts";
 import type { StreamsContext } from "../context.ts";
 import { deleteGroup } from "../delete.ts";
 import { putGroup, readGroup } from "../groups.ts";

@@ -11,9 +11,9 @@
 import { exportedNamespace } from "../../../shared/config/exported-objects.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { ConsumersDescription } from "../../../shared/protocols/line-streams/push-consumers.ts";
-import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Deps, missingStore, type Stores } from "../../runtime/deps.ts";
 import { callNamedObject, objectBinding } from "../../runtime/durable-object-call.ts";
+import { NotConfigured } from "../../runtime/not-configured.ts";
 import { groupsToWake, type TopicName } from "./registry.ts";
 import type { Descriptions } from "./succession.ts";
 

@@ -12,8 +12,8 @@ import {
 import { TOPICS_MAX } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";
 import { defineProblems, type ProblemDetails } from "../../http/problems/problem.ts";
-import type { FieldError } from "../../http/problems/problem-reply.ts";
 import { PAYLOAD_BYTES_MAX } from "../../http/request/message.ts";
+import type { FieldError } from "../../runtime/problem-reply.ts";
 import { BACKLOG_RETRY_MS, DELAYED_MESSAGES_MAX } from "../produce.ts";
 
 /** The problems specific to line-streams. */

@@ -23,7 +23,7 @@ import {
   mayHaveDisconnected,
   PROBE_COUNT,
 } from "../../http/client-disconnect.ts";
-import { warnOfFailure } from "../../http/log.ts";
+import { warnOfFailure } from "../../runtime/log.ts";
 import { type ConsumeResult, consume, returnUndelivered } from "../consume.ts";
 import {
   type GroupName,

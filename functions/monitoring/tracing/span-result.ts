@@ -7,7 +7,7 @@ import { PermanentError } from "../../../shared/client/patterns/line-streams/fai
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { TracedResult } from "../../../shared/kernel/trace-hook.ts";
-import { NotConfigured } from "../../http/problems/not-configured.ts";
+import { NotConfigured } from "../../runtime/not-configured.ts";
 
 export interface SpanResult {
   /** `rejected` is an expected result, such as a missing key or an exceeded limit. */

@@ -18,7 +18,6 @@ import type {
   StepName,
   VerifiedReply,
 } from "../../../shared/protocols/rate-limiting/store-operations.ts";
-import { NotConfigured } from "../../http/problems/not-configured.ts";
 import {
   callNamedObject,
   notBound,
@@ -27,6 +26,7 @@ import {
   type ObjectLookup,
   objectBinding,
 } from "../../runtime/durable-object-call.ts";
+import { NotConfigured } from "../../runtime/not-configured.ts";
 import {
   type LimitStore,
   type OnStored,

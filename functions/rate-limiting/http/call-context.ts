@@ -1,7 +1,7 @@
 import { after } from "../../../shared/kernel/time.ts";
 import type { Call } from "../../http/endpoint.ts";
-import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { toInlineTenant } from "../../runtime/main-redis.ts";
+import { NotConfigured } from "../../runtime/not-configured.ts";
 import { type CachedRejection, REJECTION_CACHE_OPTIONS } from "../blocked-cache.ts";
 import {
   LAST_KNOWN_CACHE_OPTIONS,

@@ -11,8 +11,8 @@ import {
   hasConstantLimit,
 } from "../../../shared/protocols/rate-limiting/limits.ts";
 import { runMonitored } from "../../http/hono/monitoring-hook.ts";
-import { warnOfFailure } from "../../http/log.ts";
-import { NotConfigured } from "../../http/problems/not-configured.ts";
+import { warnOfFailure } from "../../runtime/log.ts";
+import { NotConfigured } from "../../runtime/not-configured.ts";
 import { type Check, check, type Decision, type InvalidCheck, tenantOf } from "../check.ts";
 import type { LimiterContext } from "../context.ts";
 import type { Policy } from "../policy.ts";

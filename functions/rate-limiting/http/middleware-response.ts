@@ -5,8 +5,8 @@
 import type { Context } from "hono";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { writableHeaders } from "../../http/hono/response-headers.ts";
-import { problemReply } from "../../http/problems/problem-reply.ts";
 import { NO_TENANT_REASON } from "../../http/tenant-option.ts";
+import { problemReply } from "../../runtime/problem-reply.ts";
 import { LIST_HEADERS } from "./rate-limit-headers.ts";
 
 /** The policy names that each request's response headers already list, because an inner limiter has added them. */

@@ -1,5 +1,5 @@
 import { defineProblems } from "../../http/problems/problem.ts";
-import type { FieldError } from "../../http/problems/problem-reply.ts";
+import type { FieldError } from "../../runtime/problem-reply.ts";
 import { POLICIES_MAX } from "../policies.ts";
 import { type Policy, periodOf } from "../policy.ts";
 import { RATE_LIMITED } from "./middleware-response.ts";

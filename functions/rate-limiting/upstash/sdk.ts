@@ -16,8 +16,8 @@ import { reportMistake } from "../../../shared/kernel/report-mistake.ts";
 import { logProviderError } from "../../../shared/kernel/store-calls/provider-errors.ts";
 import { classifyRedisError, isRecognized } from "../../../shared/redis/classify-error.ts";
 import { COMMAND_SEPARATOR, SDK_OPTIONS } from "../../../shared/redis/rest-api.ts";
-import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { logAndReturn, PLATFORM } from "../../runtime/main-redis.ts";
+import { NotConfigured } from "../../runtime/not-configured.ts";
 import type { SdkConfig, SdkLimiter } from "./options.ts";
 
 /** The SDK's own default is 5 seconds. */

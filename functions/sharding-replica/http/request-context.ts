@@ -3,8 +3,8 @@ import { after } from "../../../shared/kernel/time.ts";
 import type { ShardMap } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import type { Call } from "../../http/endpoint.ts";
-import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { AllStores, Deps } from "../../runtime/deps.ts";
+import { NotConfigured } from "../../runtime/not-configured.ts";
 import { type CachedMap, LATENCY_CACHE, MAP_CACHE, type ShardingContext } from "../context.ts";
 import { type DirectoryScope, fetchMap } from "../directory-calls.ts";
 

@@ -16,11 +16,11 @@ const COMMON_PATHS: Readonly<Record<string, string>> = {
     "call/call.ts call/header-check call/write-in-doubt call/request call/routes methods/ platform/abortable platform/event-loop-lag platform/new-id platform/platform platform/sha256",
   "shared/client/patterns":
     "bloom-sstable/methods cache-aside/ distributed-lock/lock-errors distributed-lock/methods distributed-lock/with-lock key-value/methods key-value/value-codec leaderboard/ rate-limiting/constant-limit rate-limiting/fail-open",
-  "functions/library": "call-endpoint patterns",
+  "functions/library": "patterns",
   "functions/runtime":
-    "assert-env deps durable-object-call isolate-state main-redis new-id wait-until",
+    "assert-env deps durable-object-call isolate-state keyring main-redis metrics/registry new-id wait-until",
   "functions/http":
-    "client-disconnect definition-revision endpoint hono/ key-value/content- key-value/routes key-value/schema metrics/failure-cause metrics/own-calls metrics/registry metrics/store-time perform reply request/headers request/idempotency-key request/memory-limit request/names request/parse-body request/precondition request/principal request/reply-memory request/utf8-text",
+    "client-disconnect definition-revision direct/call-endpoint direct/direct-service endpoint hono/ key-value/content- key-value/routes key-value/schema metrics/failure-cause metrics/own-calls metrics/store-time perform reply request/headers request/idempotency-key request/memory-limit request/names request/parse-body request/precondition request/principal request/reply-memory request/utf8-text",
   "functions/bloom-sstable": "http/call-store http/routes sharing-stub store-calls",
   "functions/distributed-lock": "http/request-context http/routes http/schema lock-calls",
   "functions/cache-aside":

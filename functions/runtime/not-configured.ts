@@ -1,6 +1,6 @@
-import { toClassName } from "../../../shared/config/exported-objects.ts";
-import type { SettingError } from "../../../shared/config/read-binding.ts";
-import { BrandedError } from "../../../shared/kernel/isolate-wide.ts";
+import { toClassName } from "../../shared/config/exported-objects.ts";
+import type { SettingError } from "../../shared/config/read-binding.ts";
+import { BrandedError } from "../../shared/kernel/isolate-wide.ts";
 import { type Problem, problemParts } from "./problem-reply.ts";
 
 /**

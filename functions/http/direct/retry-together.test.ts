@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import type { RetryPause } from "../../shared/client/call/call.ts";
+import type { RetryPause } from "../../../shared/client/call/call.ts";
 import { retryTogether } from "./retry-together.ts";
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));

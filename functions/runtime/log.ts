@@ -11,7 +11,7 @@ import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
 import { MAIN_TENANT, tenantNote } from "../../shared/kernel/tenant-names.ts";
 import { type LogThrottle, logThrottle, throttledWarning } from "../../shared/kernel/warnings.ts";
-import { NotConfigured } from "./problems/not-configured.ts";
+import { NotConfigured } from "./not-configured.ts";
 
 export interface Failure {
   readonly requestId: string;

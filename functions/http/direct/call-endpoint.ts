@@ -4,23 +4,23 @@
  * both directions, so that a caller gets what it would get over HTTP, and shares no object with a cache.
  */
 
-import type { ApiRequest } from "../../shared/client/call/request.ts";
-import type { ApiResult, ResponseLike } from "../../shared/client/call/response.ts";
-import { onAbort } from "../../shared/client/platform/abortable.ts";
-import type { WorkerEnv } from "../../shared/config/read-binding.ts";
-import type { Endpoint, IncomingBody, IncomingCall } from "../http/endpoint.ts";
-import { neededNoStore } from "../http/metrics/own-calls.ts";
-import { type CallResult, perform, recordMetrics } from "../http/perform.ts";
-import { tooLarge } from "../http/problems/common-problems.ts";
-import { type Problem, problemParts } from "../http/problems/problem-reply.ts";
-import type { ContentReply, ReplyHeaders } from "../http/reply.ts";
-import type { Principal } from "../http/request/auth.ts";
-import type { RequestMemory } from "../http/request/memory-limit.ts";
-import { Overloaded } from "../http/request/overloaded.ts";
-import { isUtf8Within } from "../http/request/utf8-text.ts";
-import { type Deps, depsFor } from "../runtime/deps.ts";
-import { findWaitUntil, keepAlive } from "../runtime/wait-until.ts";
-import { missingPattern } from "./missing-patterns.ts";
+import type { ApiRequest } from "../../../shared/client/call/request.ts";
+import type { ApiResult, ResponseLike } from "../../../shared/client/call/response.ts";
+import { onAbort } from "../../../shared/client/platform/abortable.ts";
+import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
+import { type Deps, depsFor } from "../../runtime/deps.ts";
+import type { Principal } from "../../runtime/keyring.ts";
+import { type Problem, problemParts } from "../../runtime/problem-reply.ts";
+import { findWaitUntil, keepAlive } from "../../runtime/wait-until.ts";
+import type { Endpoint, IncomingBody, IncomingCall } from "../endpoint.ts";
+import { neededNoStore } from "../metrics/own-calls.ts";
+import { type CallResult, perform, recordMetrics } from "../perform.ts";
+import { tooLarge } from "../problems/common-problems.ts";
+import type { ContentReply, ReplyHeaders } from "../reply.ts";
+import type { RequestMemory } from "../request/memory-limit.ts";
+import { Overloaded } from "../request/overloaded.ts";
+import { isUtf8Within } from "../request/utf8-text.ts";
+import { missingPattern } from "./missing-pattern.ts";
 
 export interface DirectScope {
   /** Each pattern's endpoints, keyed by the route name that the client uses. */

@@ -4,7 +4,7 @@
  */
 import { METRICS_HUB_NAME } from "../../../durable-objects/metrics/ledger.ts";
 import type { MetricsHub } from "../../../durable-objects/metrics/metrics-hub.ts";
-import { type ObjectLookup, objectBinding } from "../../runtime/durable-object-call.ts";
+import { type ObjectLookup, objectBinding } from "../durable-object-call.ts";
 
 export type MetricsHubStub = Pick<MetricsHub, "add" | "read" | "check" | "report">;
 

@@ -9,10 +9,10 @@
  * 3. An abort ends only its own call's pause. The last call to leave cancels the timer.
  */
 
-import type { RetryPause } from "../../shared/client/call/call.ts";
-import { onAbort } from "../../shared/client/platform/abortable.ts";
-import { shareInTick } from "../../shared/kernel/batching/share-in-tick.ts";
-import { after, type Timer } from "../../shared/kernel/time.ts";
+import type { RetryPause } from "../../../shared/client/call/call.ts";
+import { onAbort } from "../../../shared/client/platform/abortable.ts";
+import { shareInTick } from "../../../shared/kernel/batching/share-in-tick.ts";
+import { after, type Timer } from "../../../shared/kernel/time.ts";
 
 /** A pause may grow by this much, or double if that is more, which covers the jitter of the backoff. */
 const SLACK_MS = 500;

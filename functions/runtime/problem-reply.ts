@@ -1,10 +1,10 @@
 /**
  * @module
  * Problem details (RFC 9457) in this service's format. Works in any Hono app, so the standalone middleware uses it too.
- * `problem.ts` adds the information that only an endpoint has.
+ * `functions/http/problems/problem.ts` adds the information that only an endpoint has.
  */
 import type { Context } from "hono";
-import type { Outcome } from "../../../shared/kernel/errors.ts";
+import type { Outcome } from "../../shared/kernel/errors.ts";
 
 export interface FieldError {
   /** The location in the request, such as `body.scores.3.member`, `query.limit` or `header.If-Match`. */
