@@ -28,6 +28,7 @@ const LONG_RUNS = {
   DAY_STEP: "1",
   ALL_JOURNEY_KEYS: "1",
   DELAYED_PAGES: "100",
+  LIVES: "40",
 };
 
 const { options } = readCommandLine({
