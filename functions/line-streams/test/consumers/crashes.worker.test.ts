@@ -56,7 +56,8 @@ describe("messages that crash the object", () => {
 
 describe("crash isolation", () => {
   const delivery = (id: number, deliveries: number): Delivery => {
-    return { partition: 0, streamId: `${id}-0`, deliveries, key: null, payload: "1", nonce: "n" };
+    const position = { id: `${id}-0-0`, partition: 0, streamId: `${id}-0` };
+    return { ...position, deliveries, key: null, payload: "1", nonce: "n" };
   };
   const withStorage = (test: (storage: DurableObjectStorage) => Promise<void>) =>
     runInDurableObject(createConsumedTopic().object(), (_, { storage }) => test(storage));
