@@ -57,11 +57,17 @@ const POLICIES = [
   { algorithm: "token-bucket", policyStore: "redis" },
 ] as const;
 
-const drawn = await fc.sample(
-  fc.record({ steps: fc.shuffledSubarray([...STEPS], { minLength: STEPS.length }), seed: fc.nat() }),
+const drawn = await fc.sample<{ steps: Step[]; seed: number }>(
+  fc.record({
+    steps: fc.shuffledSubarray([...STEPS], { minLength: STEPS.length }),
+    seed: fc.nat(),
+  }),
   { numRuns: LIVES, plugins: [fc.unbiased()] },
 );
-const lives = drawn.map((life, n) => ({ ...life, ...(POLICIES[n % POLICIES.length] ?? POLICIES[0]) }));
+const lives = drawn.map((life, n) => ({
+  ...life,
+  ...(POLICIES[n % POLICIES.length] ?? POLICIES[0]),
+}));
 
 // A life takes seconds, so a failure is not shrunk. Its message has the steps that led to it.
 it.for(lives)(
