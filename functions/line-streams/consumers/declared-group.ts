@@ -71,7 +71,8 @@ export class DeclaredGroup {
   readonly #declared: ConsumerDefinition;
   readonly #host: DefinitionHost;
   #revision: string | null | undefined;
-  #verifyAtMs = 0;
+  /** When to verify the topic's limits. The first send to this instance sets it, so that an idle run costs nothing. */
+  #verifyAtMs: number | undefined;
   /** Shared by concurrent calls, because a second one would restart a group that has begun to deliver. */
   #storing: Promise<Group | null> | undefined;
 
@@ -95,6 +96,7 @@ export class DeclaredGroup {
    * partitions, a send must not create it with the default.
    */
   async define(): Promise<boolean> {
+    this.#verifyAtMs ??= 0;
     const { from } = this.#declared;
     const mustPrecedeSend =
       from === "latest" || getTopicOptions(this.#declared)?.partitions !== undefined;
@@ -127,10 +129,11 @@ export class DeclaredGroup {
   async #verifyLimits(): Promise<void> {
     const limits = toLimits(getTopicOptions(this.#declared));
     const nowMs = this.#host.clock();
-    if (!hasLimits(limits) || nowMs < this.#verifyAtMs || !this.#getStoredConfig()) return;
+    if (!hasLimits(limits) || nowMs < (this.#verifyAtMs ?? Infinity) || !this.#getStoredConfig())
+      return;
     const context = this.#host.createContext();
     const { declared } = await attemptRead(context.attempts, (timeoutMs) =>
-      readDeclaration(context, this.#group.topic, { timeoutMs }),
+      readDeclaration(context, this.#group.topic, { timeoutMs, mayBeBehind: true }),
     );
     this.#verifyAtMs = nowMs + DEFINITION_TTL_MS;
     if (!declared || encodeLimits(declared) !== encodeLimits(limits)) this.forget();

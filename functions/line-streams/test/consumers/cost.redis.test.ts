@@ -70,9 +70,12 @@ describe("a message to consumers() on a topic with a retention", () => {
     // The first send to a partition in a minute also checks, with 3 commands, whether there is something to trim.
     const counts = new Set<number>();
     for (let n = 0; n < 12; n += 1) counts.add(await countCommands(direct, () => deliver(topic)));
-    counts.delete(delivery + 3);
+    // At most as often, the group's object verifies the topic's limits, with 1.
+    for (const extra of [1, 3, 4]) counts.delete(delivery + extra);
     expect([...counts]).toEqual([delivery]);
     expect(await countCommands(direct, () => windDown(topic))).toBe(11);
-    expect([delivery, delivery + 3]).toContain(await countCommands(direct, () => deliver(topic)));
+    expect([0, 1, 3, 4].map((extra) => delivery + extra)).toContain(
+      await countCommands(direct, () => deliver(topic)),
+    );
   });
 });
