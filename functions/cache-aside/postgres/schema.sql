@@ -293,6 +293,9 @@ BEGIN
       IF p_expires_at_ms <= now_ms OR p_expires_at_ms > now_ms + ahead_max_ms THEN
         RAISE EXCEPTION 'the write has expired';
       END IF;
+      IF (SELECT count(*) FROM edge_kv_items WHERE ctid = ANY (new_rows)) <> cardinality(new_rows) THEN
+        RAISE EXCEPTION 'a trigger of the user has updated a new row, which changes its address';
+      END IF;
       -- A trigger replaces the inserted versions, so they are known only now. The rows are found by their addresses,
       -- because up to Postgres 16, a list of ids can become a filter on all rows of the tenant.
       RETURN QUERY UPDATE edge_kv_items i

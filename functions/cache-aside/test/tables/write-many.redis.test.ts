@@ -54,6 +54,23 @@ it("uses the function of format 22 for a role that cannot migrate the tables", a
   expect(await write(["a"])).toMatchObject([{ kind: "written" }]);
 });
 
+it("reports and remembers a new item that the user's trigger updates", async () => {
+  await sql(schema);
+  await sql(`DO $do$ BEGIN
+    ALTER TABLE edge_kv_items ADD COLUMN search text;
+    CREATE OR REPLACE FUNCTION index_item() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+      UPDATE edge_kv_items SET search = value::text WHERE id = NEW.id AND id = 'a';
+      RETURN NULL;
+    END $$;
+    CREATE TRIGGER index_item AFTER INSERT ON edge_kv_items FOR EACH ROW EXECUTE FUNCTION index_item();
+  END $do$`);
+  const created = { kind: "written", isCreated: true };
+  expect(await write(["a", "b"])).toMatchObject([created, created]);
+  expect(await sql("SELECT id FROM edge_kv_items WHERE ops::text LIKE '%written%'")).toHaveLength(
+    2,
+  );
+});
+
 it("writes the other items if one has too many writes", async () => {
   for (let count = 0; count < UNEXPIRED_WRITES_MAX; count += 1) await write(["busy"]);
   expect(await write(["new", "busy"])).toMatchObject([
