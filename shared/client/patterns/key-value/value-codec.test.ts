@@ -1,6 +1,6 @@
 import { runInNewContext } from "node:vm";
 import { expectTypeOf, it } from "vitest";
-import { BYTES_TYPE, JSON_OR_BYTES, type ValueOf } from "./value-codec.ts";
+import { BYTES_TYPE, JSON_OR_BYTES, storedType, type ValueOf } from "./value-codec.ts";
 
 it("stores a Buffer and the bytes of another realm as bytes", ({ expect }) => {
   for (const value of [Buffer.from("hi"), runInNewContext("Uint8Array.of(104, 105).buffer")]) {
@@ -37,4 +37,16 @@ it.for<[contentType: string, text: string, value: unknown]>([
 it("types a stored Buffer as the Uint8Array that a read returns", () => {
   expectTypeOf<ValueOf<Buffer>>().toExtend<Uint8Array>();
   expectTypeOf<ValueOf<Buffer>>().not.toHaveProperty("data");
+});
+
+it.for<[sentType: string, text: string, value: unknown]>([
+  ["application/json", "76561198000000001\n", "76561198000000001"],
+  ["application/json", " -76561198000000001", "-76561198000000001"],
+  // An editor that replaces an ID sends back the type that it has read.
+  ["application/json; kv=id", "1.50", 1.5],
+  ["application/json; kv=id", "5\n", 5],
+])("reads %s %j as %j", ([sentType, text, value], { expect }) => {
+  const body = new TextEncoder().encode(text);
+  const contentType = storedType({ body, contentType: sentType });
+  expect(JSON_OR_BYTES.decode({ body, contentType })).toBe(value);
 });

@@ -66,9 +66,9 @@ export const JSON_OR_BYTES: Codec = {
     const text = utf8Text(bytes);
     if (text === null) return bytes;
     if (isUnparsed(contentType)) return text;
-    const isExact =
-      hasMetadata || contentType === ADAPTER_TEXT_TYPE || contentType.endsWith(ID_SUFFIX);
-    return isExact ? parseAdapterText(text) : tryParseJson(text, text);
+    if (hasMetadata || contentType === ADAPTER_TEXT_TYPE) return parseAdapterText(text);
+    const isId = contentType.endsWith(ID_SUFFIX) && isLongId(text.trim());
+    return isId ? text.trim() : tryParseJson(text, text);
   },
 };
 
