@@ -22,6 +22,9 @@ it.for<[type: string, stored: string, result: unknown, written: unknown]>([
   [JSON_TYPE, `[${ID},"${ROUNDED}"]`, [`${ROUNDED}`, ROUNDED], `["${ROUNDED}",${ID}]`],
   [JSON_TYPE, `["${ID}"]`, [ROUNDED], `[${ROUNDED}]`],
   [JSON_TYPE, `[${ID},76561198000000002]`, [], "[]"],
+  [JSON_TYPE, ID, [ROUNDED], `[${ID}]`],
+  [ADAPTER_TEXT_TYPE, ID, `${BigInt(ID) - 1n}`, '"76561198000000000"'],
+  [`${JSON_TYPE}; kv=id`, ID, `${BigInt(ID) - 1n}`, '"76561198000000000"'],
 ])("replaces %s %s with %j", ([type, stored, result, written], { expect }) => {
   expect(replace(type, stored, result)).toEqual(written);
 });

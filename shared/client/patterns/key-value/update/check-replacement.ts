@@ -4,7 +4,15 @@
  * long IDs, which it got as rounded numbers.
  */
 import { tryParseJson } from "../../../call/response.ts";
-import { BYTES_TYPE, type Content, isLongId, isUnparsed, utf8Text } from "../value-codec.ts";
+import {
+  BYTES_TYPE,
+  type Content,
+  decodeCopy,
+  isLongId,
+  isUnparsed,
+  JSON_OR_BYTES,
+  utf8Text,
+} from "../value-codec.ts";
 
 /** A JSON number without its sign. */
 const NUMBER = /\d+(?:\.\d+)?(?:e[+-]?\d+)?/gi;
@@ -20,17 +28,17 @@ export function checkReplacement(current: Content, next: Content): Content {
   if (typeof next.body !== "string") return next;
   const text = typeof current.body === "string" ? current.body : (utf8Text(current.body) ?? "");
   if (isUnparsed(current.contentType)) {
-    if (!/^[[{]/.test(next.body) || !isJson(text)) return next;
+    if (!/^[[{]/.test(next.body) || tryParseJson(text) === undefined) return next;
     const form = current.contentType === BYTES_TYPE ? "bytes" : "text/plain";
     throw new TypeError(
       `update cannot replace this value with an object or array, because its JSON is stored as ${form}, and was not parsed. Parse it, and write it with set.`,
     );
   }
-  const hasLongNumbers = /\d{16}/.test(text) && isJson(text);
-  return hasLongNumbers ? { ...next, body: withExactIds(next.body, text) } : next;
+  // Nothing was rounded in a value that is read as a string: text that is not JSON, or an ID by itself.
+  const mayBeRounded =
+    /\d{16}/.test(text) && typeof decodeCopy(current, JSON_OR_BYTES) !== "string";
+  return mayBeRounded ? { ...next, body: withExactIds(next.body, text) } : next;
 }
-
-const isJson = (text: string) => tryParseJson(text) !== undefined;
 
 function withExactIds(json: string, original: string): string {
   /** The numbers of the original, by the form in which `JSON.stringify` writes them. */
