@@ -5,12 +5,14 @@
  * restore. A group that appears in the
  * code starts where its predecessors have stopped (`succession.ts`).
  */
+
 import type { StoredLineage } from "../../../durable-objects/line-streams/lineage.ts";
 import { DEFINITION_TTL_MS } from "../../../shared/client/limits.ts";
 import { groupLabel } from "../../../shared/client/patterns/line-streams/failure.ts";
 import { partitionsWarning } from "../../../shared/client/patterns/line-streams/topic-definition.ts";
 import type { TopicOptions } from "../../../shared/config/webhooks.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
+import { reportMistake } from "../../../shared/kernel/report-mistake.ts";
 import type { Clock } from "../../../shared/kernel/time.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import {
@@ -168,8 +170,10 @@ export class DeclaredGroup {
       putResult = await put();
     if (putResult.kind === "too_many_topics") return null;
     if (!("group" in putResult))
-      throw new NotConfigured(
-        `The group ${groupLabel(this.#group)} cannot be created: ${putResult.kind}. Delete an unused group of the topic.`,
+      throw reportMistake(
+        new NotConfigured(
+          `The group ${groupLabel(this.#group)} cannot be created: ${putResult.kind}. Delete an unused group of the topic.`,
+        ),
       );
     const stored = { declaration, config: putResult.group.text };
     host.storage.put(DEFINITION_STORAGE_KEY, stored satisfies StoredDefinition);
