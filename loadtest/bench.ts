@@ -122,7 +122,7 @@ async function main(): Promise<number> {
     const comparison = { rows, pairs, isQuick: only === null, seconds, log, signal };
     const results = await compareVersions(versions, comparison);
     log(`\n${formatComparison(results)}`);
-    return [...results.values()].some((all) => classifyChange(all) === "slower") ? EXIT_FAILED : 0;
+    return results.values().some((all) => classifyChange(all) === "slower") ? EXIT_FAILED : 0;
   }
   const patterns = options.steady ? only : ["quorum-consistency"];
   const journeys = choosePatterns(await discoverJourneys(), patterns);

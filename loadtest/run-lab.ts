@@ -105,25 +105,21 @@ export async function runLab(
     throw new OptionError(`--resume needs a run in its own folder, as ${RUN_FILE}, not ${path}.`);
   }
   requireOutputFolder("--resume", folder);
-  const lock = await lockRun(folder);
-  try {
-    const earlier = readRun(path);
-    const options = restoreOptions(earlier, cliOptions);
-    const baseline = requireSettings(earlier).isCompared
-      ? readRun(join(folder, BASELINE_FILE))
-      : null;
-    if (!isComplete(earlier)) {
-      return await measure(
-        { options, baseline, id: earlier.id, folder, earlier },
-        { log, signal, discover },
-      );
-    }
-    log(`Run ${earlier.id} is complete, so there is nothing to measure.`);
-    await storeReport(folder, earlier, baseline);
-    return { run: earlier, baseline, folder, options };
-  } finally {
-    await lock.release();
+  await using _lock = await lockRun(folder);
+  const earlier = readRun(path);
+  const options = restoreOptions(earlier, cliOptions);
+  const baseline = requireSettings(earlier).isCompared
+    ? readRun(join(folder, BASELINE_FILE))
+    : null;
+  if (!isComplete(earlier)) {
+    return await measure(
+      { options, baseline, id: earlier.id, folder, earlier },
+      { log, signal, discover },
+    );
   }
+  log(`Run ${earlier.id} is complete, so there is nothing to measure.`);
+  await storeReport(folder, earlier, baseline);
+  return { run: earlier, baseline, folder, options };
 }
 
 async function measure(

@@ -213,9 +213,7 @@ export class WaitingPolls {
   }
 
   #wakeForDue(group: string, waiterGroup: WaiterGroup): void {
-    const waiting = [...waiterGroup.waiters.values()].find(
-      ({ resolveNext }) => resolveNext !== null,
-    );
+    const waiting = waiterGroup.waiters.values().find(({ resolveNext }) => resolveNext !== null);
     if (waiting !== undefined) waiting.wasDue = true;
     this.wakeOne(group);
   }

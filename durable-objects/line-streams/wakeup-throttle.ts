@@ -28,8 +28,7 @@ export class WakeupThrottle<Waiter extends { readonly group: string }> {
 
   /** Adds a waiter to its group's queue. A waiter that is already queued keeps its position. */
   enqueue(waiter: Waiter): void {
-    const queue = this.#queued.get(waiter.group) ?? new Set();
-    this.#queued.set(waiter.group, queue.add(waiter));
+    this.#queued.getOrInsert(waiter.group, new Set()).add(waiter);
   }
 
   /** Dequeues the next waiter. Returns undefined if the queue is empty or no slot is free. */

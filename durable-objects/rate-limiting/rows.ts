@@ -50,9 +50,7 @@ export class Rows {
   }
 
   named(name: string): Row {
-    const row = this.#loadedRows.get(name) ?? new Row(this.#read(name), this.#nowMs);
-    this.#loadedRows.set(name, row);
-    return row;
+    return this.#loadedRows.getOrInsertComputed(name, () => new Row(this.#read(name), this.#nowMs));
   }
 
   /** Writes the rows that have changed, and returns whether there were any. */

@@ -45,7 +45,7 @@ export function ownersByMarks(
   members: readonly string[],
   isLossAccepted: boolean,
 ): readonly SlotOwner[] | null {
-  const isNew = [...marks.values()].every((shardMarks) => shardMarks.size === 0);
+  const isNew = marks.values().every((shardMarks) => shardMarks.size === 0);
   const owners: SlotOwner[] = [];
   for (const [slot, shard] of assign(members, SLOTS).entries()) {
     const markedOwner = findOwner(marks, slot);

@@ -270,7 +270,7 @@ async function waitForCatchUp(
   const deadlineMs = clock() + CATCH_UP_MS_MAX;
   for (let delayMs = FIRST_POLL_DELAY_MS; ; delayMs *= 2) {
     const caughtUp = (await findCandidates(context, shard, candidates)).find(({ state }) =>
-      [...state.marks.values()].some(({ epoch }) => epoch === fence),
+      state.marks.values().some(({ epoch }) => epoch === fence),
     );
     if (caughtUp !== undefined) return caughtUp;
     const remainingMs = deadlineMs - clock();

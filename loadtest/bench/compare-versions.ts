@@ -3,7 +3,7 @@
  * Benchmarks two versions of the Worker against each other, repeating the measurement in several pairs of processes.
  */
 import { spawnSync } from "node:child_process";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Agent } from "undici";
@@ -62,19 +62,18 @@ export async function compareVersions(
   versions: Readonly<Record<Side, Version>>,
   comparison: Comparison,
 ): Promise<ReadonlyMap<string, readonly Timing[]>> {
-  const dir = await mkdtemp(join(tmpdir(), "edge-kv-bench-"));
+  await using temp = await mkdtempDisposable(join(tmpdir(), "edge-kv-bench-"));
+  const dir = temp.path;
   const bundle = (side: Side) =>
     bundleVersion(versions[side], join(dir, side)).catch(
       rethrowAs(`Building ${versions[side].title}`),
     );
-  try {
-    const bundles = { old: await bundle("old"), new: await bundle("new") };
-    pinToOneCpu();
-    const ownStack = await startOwnStack(comparison.log, comparison.signal, { isEmptied: true });
-    return await compareBundles(bundles, ownStack.stack(), comparison).finally(ownStack.stop);
-  } finally {
-    await rm(dir, { recursive: true, force: true });
-  }
+  const bundles = { old: await bundle("old"), new: await bundle("new") };
+  pinToOneCpu();
+  await using ownStack = await startOwnStack(comparison.log, comparison.signal, {
+    isEmptied: true,
+  });
+  return await compareBundles(bundles, ownStack.stack(), comparison);
 }
 
 /**
@@ -101,13 +100,14 @@ export async function compareBundles(
       `Pair ${pair} of at most ${pairs}: ${measuresAllRows ? "all" : rows.map(({ id }) => id).join(", ")}`,
     );
     const agent = new Agent();
-    const stops = [() => agent.destroy()];
+    await using cleanup = new AsyncDisposableStack();
+    cleanup.defer(() => agent.destroy());
     const start = async (side: Side) => {
       throwIfStopped(signal);
       const worker = await startWorker(bundles[side], stack).catch(
         rethrowAs(`the ${side} version`),
       );
-      stops.push(worker.stop);
+      cleanup.defer(worker.stop);
       const send = createSender(agent, { url: worker.url, key: stack.key });
       const sendLabelled: Send = (call) => send(call).catch(rethrowAs(`the ${side} version`));
       return ({ id, pattern }: Row) =>
@@ -115,15 +115,11 @@ export async function compareBundles(
           (one) => one.id === id,
         ) as Operation;
     };
-    try {
-      const [oldOperation, newOperation] = [await start("old"), await start("new")];
-      const limits = { ms: seconds * 1_000 * (measuresAllRows ? 1 : PARTIAL_RUN_FACTOR), signal };
-      for (const row of rows) {
-        const timing = timeInterleaved({ old: oldOperation(row), new: newOperation(row) }, limits);
-        results.get(row.id)?.push(await timing.catch(rethrowAs(row.id)));
-      }
-    } finally {
-      await Promise.all(stops.map((stop) => stop()));
+    const [oldOperation, newOperation] = [await start("old"), await start("new")];
+    const limits = { ms: seconds * 1_000 * (measuresAllRows ? 1 : PARTIAL_RUN_FACTOR), signal };
+    for (const row of rows) {
+      const timing = timeInterleaved({ old: oldOperation(row), new: newOperation(row) }, limits);
+      results.get(row.id)?.push(await timing.catch(rethrowAs(row.id)));
     }
     if (isQuick) rows = rows.filter(({ id }) => needsRemeasuring(results.get(id) ?? []));
   }

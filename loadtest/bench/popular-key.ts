@@ -3,7 +3,7 @@ import { createClient, KvError } from "../../shared/client/index.ts";
 import type { Kv } from "../../shared/client/patterns/create-kv.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import { startOwnStack } from "../runner/stack/own-stack.ts";
-import { type FarWorker, startFarWorker } from "../scenarios/far-worker.ts";
+import { startFarWorker } from "../scenarios/far-worker.ts";
 
 type Keys = Pick<Kv["items"], "get" | "set">;
 
@@ -37,29 +37,24 @@ interface Tally {
 
 /** @returns whether every read succeeded */
 export async function runPopularKey({ log, signal }: Context): Promise<boolean> {
-  const stack = await startOwnStack(log, signal, { isEmptied: true });
-  let worker: FarWorker | undefined;
+  await using stack = await startOwnStack(log, signal, { isEmptied: true });
   let failedReads = 0;
-  try {
-    const options = { entry: "service", isolates: ISOLATES, delayMs: ROUND_TRIP_MS } as const;
-    worker = await startFarWorker(stack.startWorker, options);
-    const clients = worker.urls.map((url) => createClient({ url, key: stack.stack().key }));
-    for (const [name, keysOf] of Object.entries(SUBJECTS)) {
-      const isolates = clients.map(keysOf);
-      for (const keys of isolates) await keys.set("warm-up", 0, { signal });
-      for (const count of [ISOLATES, 1]) {
-        const { sets, reads } = await overload(isolates.slice(0, count), signal);
-        const perTrip = (sets.succeeded * ROUND_TRIP_MS) / DURATION_MS;
-        const where = count === 1 ? "one isolate" : `${count} isolates`;
-        log(`${name}, ${where}: ${perTrip.toFixed(1)} sets per round trip`);
-        log(`  sets: ${describe(sets)}; reads: ${describe(reads)}`);
-        failedReads += reads.errorCodes.length;
-      }
+  const options = { entry: "service", isolates: ISOLATES, delayMs: ROUND_TRIP_MS } as const;
+  await using worker = await startFarWorker(stack.startWorker, options);
+  const clients = worker.urls.map((url) => createClient({ url, key: stack.stack().key }));
+  for (const [name, keysOf] of Object.entries(SUBJECTS)) {
+    const isolates = clients.map(keysOf);
+    for (const keys of isolates) await keys.set("warm-up", 0, { signal });
+    for (const count of [ISOLATES, 1]) {
+      const { sets, reads } = await overload(isolates.slice(0, count), signal);
+      const perTrip = (sets.succeeded * ROUND_TRIP_MS) / DURATION_MS;
+      const where = count === 1 ? "one isolate" : `${count} isolates`;
+      log(`${name}, ${where}: ${perTrip.toFixed(1)} sets per round trip`);
+      log(`  sets: ${describe(sets)}; reads: ${describe(reads)}`);
+      failedReads += reads.errorCodes.length;
     }
-    return failedReads === 0;
-  } finally {
-    await Promise.resolve(worker?.stop()).finally(stack.stop);
   }
+  return failedReads === 0;
 }
 
 async function overload(

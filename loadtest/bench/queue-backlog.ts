@@ -4,7 +4,7 @@
  * handler that returns at once.
  */
 import { randomBytes } from "node:crypto";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { throwIfStopped } from "../../local/command-support/stop-signals.ts";
@@ -47,16 +47,12 @@ interface QueueBench {
 
 /** Measures on a new stack, and returns a table of the rates. */
 export async function runQueueBench(options: QueueBench): Promise<string> {
-  const ownStack = await startOwnStack(options.log, options.signal, { isEmptied: true });
-  try {
-    const stack = ownStack.stack();
-    const body = { target: "main", kind: "delay", delayMs: REDIS_DELAY_MS };
-    await controlStack(stack, { path: "/faults", body });
-    options.log(`Each request to Redis is delayed by ${REDIS_DELAY_MS} ms.`);
-    return await measureBacklogs(stack.redis.main, { ...options, batches: BATCHES });
-  } finally {
-    await ownStack.stop();
-  }
+  await using ownStack = await startOwnStack(options.log, options.signal, { isEmptied: true });
+  const stack = ownStack.stack();
+  const body = { target: "main", kind: "delay", delayMs: REDIS_DELAY_MS };
+  await controlStack(stack, { path: "/faults", body });
+  options.log(`Each request to Redis is delayed by ${REDIS_DELAY_MS} ms.`);
+  return await measureBacklogs(stack.redis.main, { ...options, batches: BATCHES });
 }
 
 /** @throws BenchError if a backlog cannot be sent, or is not handled in time */
@@ -64,39 +60,32 @@ export async function measureBacklogs(
   redis: { readonly url: string; readonly token: string },
   { runs, batches, log, signal }: QueueBench & { readonly batches: number },
 ): Promise<string> {
-  const bundleDir = await mkdtemp(join(tmpdir(), "queue-backlog-"));
+  await using temp = await mkdtempDisposable(join(tmpdir(), "queue-backlog-"));
+  const bundleDir = temp.path;
   const rows: string[][] = [];
-  try {
-    await writeAppBundle(bundleDir, APP);
-    for (const { title, topic, slots, vars } of SETUPS) {
-      log(`Measuring: ${title}`);
-      const INSTANCE = `queue-${randomBytes(4).toString("hex")}`;
-      const bindings = {
-        ...vars,
-        INSTANCE,
-        UPSTASH_REDIS_REST_URL: redis.url,
-        UPSTASH_REDIS_REST_TOKEN: redis.token,
-      };
-      const worker = await hostWorker({
-        bundleDir,
-        persistDir: join(bundleDir, INSTANCE),
-        bindings,
-      });
-      const count = slots * batches;
-      const rates: number[] = [];
-      try {
-        for (let run = 0; run <= runs; run += 1) {
-          const durationMs = await timeBacklog(`${worker.url}/${topic}/${count}`, signal);
-          if (run > 0) rates.push((1_000 * count) / durationMs);
-        }
-      } finally {
-        await worker.stop();
-      }
-      const figures = [count, median(rates), Math.min(...rates), Math.max(...rates)];
-      rows.push([title, ...figures.map((figure) => Math.round(figure).toLocaleString("en"))]);
+  await writeAppBundle(bundleDir, APP);
+  for (const { title, topic, slots, vars } of SETUPS) {
+    log(`Measuring: ${title}`);
+    const INSTANCE = `queue-${randomBytes(4).toString("hex")}`;
+    const bindings = {
+      ...vars,
+      INSTANCE,
+      UPSTASH_REDIS_REST_URL: redis.url,
+      UPSTASH_REDIS_REST_TOKEN: redis.token,
+    };
+    await using worker = await hostWorker({
+      bundleDir,
+      persistDir: join(bundleDir, INSTANCE),
+      bindings,
+    });
+    const count = slots * batches;
+    const rates: number[] = [];
+    for (let run = 0; run <= runs; run += 1) {
+      const durationMs = await timeBacklog(`${worker.url}/${topic}/${count}`, signal);
+      if (run > 0) rates.push((1_000 * count) / durationMs);
     }
-  } finally {
-    await rm(bundleDir, { recursive: true, force: true });
+    const figures = [count, median(rates), Math.min(...rates), Math.max(...rates)];
+    rows.push([title, ...figures.map((figure) => Math.round(figure).toLocaleString("en"))]);
   }
   const header = ["Group", "Backlog", "Messages a second", "Slowest run", "Fastest run"];
   return markdownTable(header, rows, (column) => column > 0);

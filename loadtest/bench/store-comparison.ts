@@ -4,7 +4,7 @@
  * a workerd of its own, whose CPU time includes the calling Worker and all background work. To tell the object's
  * share from the caller's, the calls of `kv.store` are repeated without the library.
  */
-import { mkdtemp, readdir, rm, stat } from "node:fs/promises";
+import { mkdtempDisposable, readdir, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -61,23 +61,21 @@ export interface Figure {
 
 /** @throws BenchError if a call fails or returns a wrong result */
 export async function compareStores(options: StoreComparison): Promise<readonly Figure[]> {
-  const bundleDir = await mkdtemp(join(tmpdir(), "store-comparison-"));
+  await using temp = await mkdtempDisposable(join(tmpdir(), "store-comparison-"));
+  const bundleDir = temp.path;
+  await using workers = new AsyncDisposableStack();
   const subjects: StoreUnderTest[] = [];
-  try {
-    await writeAppBundle(bundleDir, {
-      entry: "functions/bloom-sstable/test/comparison/index.ts",
-      objects: { SSTABLE_STORE: "SstableStore", PLAIN_STORE: "PlainStore" },
-    });
-    for (const name of ["kv.store", "plain"]) {
-      const persistDir = join(bundleDir, name);
-      const worker = await hostWorker({ bundleDir, persistDir, bindings: { SUBJECT: name } });
-      subjects.push(new StoreUnderTest({ name, worker, persistDir, signal: options.signal }));
-    }
-    return await measure(subjects, options);
-  } finally {
-    await Promise.all(subjects.map(({ worker }) => worker.stop()));
-    await rm(bundleDir, { recursive: true, force: true });
+  await writeAppBundle(bundleDir, {
+    entry: "functions/bloom-sstable/test/comparison/index.ts",
+    objects: { SSTABLE_STORE: "SstableStore", PLAIN_STORE: "PlainStore" },
+  });
+  for (const name of ["kv.store", "plain"]) {
+    const persistDir = join(bundleDir, name);
+    const worker = await hostWorker({ bundleDir, persistDir, bindings: { SUBJECT: name } });
+    workers.use(worker);
+    subjects.push(new StoreUnderTest({ name, worker, persistDir, signal: options.signal }));
   }
+  return await measure(subjects, options);
 }
 
 export function comparisonTable(figures: readonly Figure[]): string {

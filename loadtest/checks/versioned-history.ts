@@ -137,10 +137,7 @@ function computeMinimums(
   const byKey = new Map<string, VersionFloor[]>();
   for (const { endMs, history } of operations) {
     for (const { kind, key, version } of history) {
-      if (!raisedBy.includes(kind)) continue;
-      const list = byKey.get(key) ?? [];
-      list.push({ endMs, version });
-      byKey.set(key, list);
+      if (raisedBy.includes(kind)) byKey.getOrInsert(key, []).push({ endMs, version });
     }
   }
   for (const [key, list] of byKey) {

@@ -32,8 +32,10 @@ export class Connections {
   /** Resolves with status 0 if the request fails or times out. */
   send({ method, url, body, headers, timeoutMs }: HttpRequest): Promise<HttpResult> {
     const { origin, pathname, search } = new URL(url);
-    const pool = this.#pools.get(origin) ?? new Pool(origin, { connections: CONNECTIONS_MAX });
-    this.#pools.set(origin, pool);
+    const pool = this.#pools.getOrInsertComputed(
+      origin,
+      () => new Pool(origin, { connections: CONNECTIONS_MAX }),
+    );
     return new Promise((resolve) => {
       const chunks: Buffer[] = [];
       let head: { status: number; headers: RawHeaders } = { status: 0, headers: {} };

@@ -147,10 +147,9 @@ function groupByText<Item extends Pick<OutageResult, "pattern" | "variant">>(
   textOf: (item: Item) => string | null,
   nameOf: (item: Item) => string = subjectName,
 ): string[] {
-  return [...new Set(items.flatMap((item) => textOf(item) ?? []))].map((text) => {
-    const patterns = items.filter((item) => textOf(item) === text).map(nameOf);
-    return `${LIST.format(new Set(patterns))}: ${text}`;
-  });
+  return [...Map.groupBy(items, textOf)].flatMap(([text, group]) =>
+    text === null ? [] : `${LIST.format(new Set(group.map(nameOf)))}: ${text}`,
+  );
 }
 
 const normalText = ({ normalAfterMs }: OutageResult): string =>

@@ -44,7 +44,7 @@ export interface FarWorkerOptions {
   readonly bindings?: Readonly<Record<string, string>>;
 }
 
-export interface FarWorker extends ExtraWorker {
+export interface FarWorker extends ExtraWorker, AsyncDisposable {
   /** Returns the totals of all isolates so far. */
   delayedCalls(): Promise<DelayedCalls>;
   /** Changes the round-trip time for all later requests. */
@@ -70,6 +70,7 @@ export async function startFarWorker(
   });
   return {
     ...worker,
+    [Symbol.asyncDispose]: () => worker.stop(),
     delayedCalls: () => sumDelayedCalls(worker.urls),
     async setDelay(ms) {
       for (const url of worker.urls)

@@ -13,7 +13,6 @@
  * linearizability", 2017.) Each key is checked independently, because a history is linearizable if the history of every
  * key is.
  */
-import { groupBy } from "./group-by.ts";
 import type { Operation } from "./history.ts";
 import type { Model, Trace } from "./model.ts";
 import { searchOrder } from "./search/order-search.ts";
@@ -41,7 +40,7 @@ export function checkLinearizable<State, Call, Result>(
   { stepsMax }: { readonly stepsMax: number },
 ): LinearizabilityResult<Call, Result> {
   const undecided: string[] = [];
-  for (const [key, keyOperations] of groupBy(operations, (operation) => operation.key)) {
+  for (const [key, keyOperations] of Map.groupBy(operations, (operation) => operation.key)) {
     const search = searchOrder(model, keyOperations, stepsMax);
     if (search.kind === "undecided") undecided.push(key);
     if (search.kind !== "none") continue;

@@ -17,7 +17,6 @@
  * zones of Golab, Li and Shah, "Analyzing consistency properties for fun and profit", 2011.)
  */
 import { assert } from "../kernel/assert.ts";
-import { groupBy } from "./group-by.ts";
 import type { Operation } from "./history.ts";
 import { shrink } from "./shrink.ts";
 
@@ -42,7 +41,7 @@ export type RegisterCheckResult =
 
 /** Throws if two writes of one key have the same value. */
 export function checkRegister(operations: readonly RegisterOperation[]): RegisterCheckResult {
-  for (const [key, keyOperations] of groupBy(operations, (operation) => operation.key)) {
+  for (const [key, keyOperations] of Map.groupBy(operations, (operation) => operation.key)) {
     const conflict = findConflict(keyOperations);
     if (conflict === null) continue;
     const needed = new Set(conflictEvidence(conflict));

@@ -5,7 +5,6 @@
  * Removing the write of a value but not its read would create a new violation. A call that observes a state therefore
  * is kept only together with every call that may have produced that state.
  */
-import { groupBy } from "./group-by.ts";
 import { createObservedStateResolver, type Trace } from "./model.ts";
 
 /**
@@ -19,7 +18,9 @@ export function shrink<Operation>(
   isViolation: (operations: readonly Operation[]) => boolean,
 ): readonly Operation[] {
   const observedStateOf = createObservedStateResolver(operations.map(traceOf));
-  const observersByState = groupBy(operations, (operation) => observedStateOf(traceOf(operation)));
+  const observersByState = Map.groupBy(operations, (operation) =>
+    observedStateOf(traceOf(operation)),
+  );
   const withDependents = (chosen: readonly Operation[]): ReadonlySet<Operation> => {
     const all = new Set(chosen);
     // The loop also visits the operations that it adds to the set.

@@ -33,16 +33,14 @@ export function withSharedReads(tables: TableStorage, after: After): TableStorag
 function hedgedRead(send: Read, after: After): Read {
   let unsent = 0;
   let timer: ReturnType<After> | null = null;
-  let race: (request: ReturnType<Read>) => void;
-  const result = new Promise<Uint8Array<ArrayBuffer>>((resolve, reject) => {
-    race = (request) => void request.then(resolve, reject);
-  }).finally(() => timer?.cancel());
+  const { promise, resolve, reject } = Promise.withResolvers<Uint8Array<ArrayBuffer>>();
+  const result = promise.finally(() => timer?.cancel());
   const sendNext = () => {
     timer = null;
     if (unsent === 0) return;
     unsent -= 1;
     timer = after(HEDGE_AFTER_MS, sendNext);
-    race(send());
+    send().then(resolve, reject);
   };
   return () => {
     unsent += 1;

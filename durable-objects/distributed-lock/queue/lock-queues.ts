@@ -41,9 +41,7 @@ export class LockQueues {
 
   /** Unlike `waiting`, this includes a waiter whose turn has come, but whose lock has not been granted yet. */
   hasWaiters(): boolean {
-    return (
-      this.#waiterCount > 0 || [...this.#queues.values()].some(({ taking }) => taking?.hasWaited)
-    );
+    return this.#waiterCount > 0 || this.#queues.values().some(({ taking }) => taking?.hasWaited);
   }
 
   locks(): readonly string[] {
@@ -55,9 +53,7 @@ export class LockQueues {
   }
 
   open(lock: string): LockQueue {
-    const queue = this.#queues.get(lock) ?? new LockQueue(this.#after);
-    this.#queues.set(lock, queue);
-    return queue;
+    return this.#queues.getOrInsertComputed(lock, () => new LockQueue(this.#after));
   }
 
   close(lock: string): void {
@@ -72,8 +68,7 @@ export class LockQueues {
     this.#waiterCount += 1;
     // A request with a `waitMs` of 0 returns immediately, so it cannot be part of a deadlock.
     if (waiter.params.waitMs === 0) return;
-    const waits = this.#waitsByOwner.get(owner) ?? new Set();
-    this.#waitsByOwner.set(owner, waits.add(waiter));
+    const waits = this.#waitsByOwner.getOrInsert(owner, new Set()).add(waiter);
     const multiWaitWaiters = waits.size === 2 ? waits : [waiter];
     if (waits.size > 1)
       for (const wait of multiWaitWaiters) this.#queues.get(wait.lock)?.markCrossing(wait);

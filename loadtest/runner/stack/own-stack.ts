@@ -44,7 +44,7 @@ export async function startOwnStack(
   log: (line: string) => void,
   signal: AbortSignal,
   { dataDir = LAB_DIR, isEmptied = false, more = [] }: OwnStackOptions = {},
-): Promise<OwnStack & { readonly startWorker: StartWorker }> {
+): Promise<OwnStack & AsyncDisposable & { readonly startWorker: StartWorker }> {
   throwIfStopped(signal);
   const runningStack = readStack(dataDir);
   if (runningStack !== null) {
@@ -66,6 +66,7 @@ export async function startOwnStack(
     stack: () => readStack(dataDir) ?? initialStack,
     startWorker: extraWorkers(dataDir, ports.bases),
     stop: spawned.stop,
+    [Symbol.asyncDispose]: spawned.stop,
   };
 }
 

@@ -36,17 +36,19 @@ export async function measureDistance(
   context: ScenarioContext,
   { sizes = LOAD_SIZES, ...location }: DistanceOptions = {},
 ): Promise<DistanceRecord> {
-  const stack = await startOwnStack(() => {}, context.signal, { ...location, isEmptied: true });
-  let worker: FarWorker | undefined;
-  try {
-    worker = await startFarWorker(stack.startWorker, { entry: "service", isolates: 1, delayMs: 0 });
-    const measured = await runSessions(context, { stack, worker, sizes });
-    const record = toRecord(measured, sizes, await worker.delayedCalls());
-    for (const result of computeDistanceResults(record)) context.log(describeResult(result));
-    return record;
-  } finally {
-    await Promise.all([worker?.stop(), stack.stop()]);
-  }
+  await using stack = await startOwnStack(() => {}, context.signal, {
+    ...location,
+    isEmptied: true,
+  });
+  await using worker = await startFarWorker(stack.startWorker, {
+    entry: "service",
+    isolates: 1,
+    delayMs: 0,
+  });
+  const measured = await runSessions(context, { stack, worker, sizes });
+  const record = toRecord(measured, sizes, await worker.delayedCalls());
+  for (const result of computeDistanceResults(record)) context.log(describeResult(result));
+  return record;
 }
 
 async function runSessions(

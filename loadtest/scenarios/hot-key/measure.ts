@@ -45,11 +45,14 @@ export async function measureHotKey(
     .filter(isHotPattern)
     .flatMap(subjectsOf);
   if (subjects.length === 0) return judgeHotKey({ ...SETUP, repeats: [] });
-  const stack = await startOwnStack(log, signal, { ...plan, isEmptied: true });
-  let worker: FarWorker | undefined;
+  await using stack = await startOwnStack(log, signal, { ...plan, isEmptied: true });
   try {
     const isolates = Math.max(...subjects.map(isolatesOf));
-    worker = await startFarWorker(stack.startWorker, { ...SETUP, isolates, entry: "hot-key" });
+    await using worker = await startFarWorker(stack.startWorker, {
+      ...SETUP,
+      isolates,
+      entry: "hot-key",
+    });
     const repeats = await measureRepeats(worker, subjects, plan, context);
     const record = judgeHotKey({ ...SETUP, repeats });
     for (const result of computeHotKeyResults(record).flatMap(withVariants)) log(summarize(result));
@@ -57,8 +60,6 @@ export async function measureHotKey(
   } catch (error) {
     throwIfStopped(signal);
     throw error;
-  } finally {
-    await Promise.resolve(worker?.stop()).finally(stack.stop);
   }
 }
 

@@ -79,13 +79,9 @@ export async function sharedInstallation(): Promise<string> {
   const recipe = RECIPE.map((path) => readFileSync(join(ROOT, path), "utf8")).join();
   const installed = join(SHARED, sourcesHash(ROOT, recipe + HONO));
   await mkdir(SHARED, { recursive: true });
-  const lock = await lockFolder(SHARED, INSTALL_TIMEOUT_MS);
-  try {
-    if (!existsSync(installed)) await install(installed);
-    return installed;
-  } finally {
-    await lock.release();
-  }
+  await using _lock = await lockFolder(SHARED, INSTALL_TIMEOUT_MS);
+  if (!existsSync(installed)) await install(installed);
+  return installed;
 }
 
 /** Returns the path of the tarball that the shared installation was made from. */

@@ -22,7 +22,5 @@ export function machinePathsIn(app: string): string[] {
 
 /** The lookbehind skips longer paths that only contain one, such as `.wrangler/tmp/`. */
 function anyOf(paths: readonly string[]): RegExp {
-  return new RegExp(`(?<![\\w-])(?:${paths.map(escaped).join("|")})[\\w./-]*`);
+  return new RegExp(`(?<![\\w-])(?:${paths.map(RegExp.escape).join("|")})[\\w./-]*`);
 }
-
-const escaped = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");

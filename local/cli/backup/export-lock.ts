@@ -24,18 +24,14 @@ export async function withExportLock<Result>(
   const [parent, holderFile] = [dirname(path), `${path}.partial.lock`];
   writeIn(parent, () => mkdirSync(parent, { recursive: true, mode: 0o700 }));
   // A container may have no writable temporary directory.
-  const lock = await tryLockFolder(`${path}.partial`).catch(() => undefined);
-  try {
-    if (lock === null || readIfRunning(holderFile) !== null) {
-      throw new PathTakenError(
-        `Another export is already writing ${path}. Wait for it to finish, or stop it.`,
-      );
-    }
-    writeIn(parent, () => writeFileSync(holderFile, JSON.stringify(identify(process.pid))));
-    return await work().finally(() => rmSync(holderFile, { force: true }));
-  } finally {
-    await lock?.release();
+  await using lock = await tryLockFolder(`${path}.partial`).catch(() => undefined);
+  if (lock === null || readIfRunning(holderFile) !== null) {
+    throw new PathTakenError(
+      `Another export is already writing ${path}. Wait for it to finish, or stop it.`,
+    );
   }
+  writeIn(parent, () => writeFileSync(holderFile, JSON.stringify(identify(process.pid))));
+  return await work().finally(() => rmSync(holderFile, { force: true }));
 }
 
 function writeIn(folder: string, write: () => void): void {

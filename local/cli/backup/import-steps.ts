@@ -90,12 +90,8 @@ export async function writeRound<Entry>(
   const sections = new Map<string, { step: StepProgress<Entry>; lines: Step<Entry> }[]>();
   for (const step of unfinished) {
     const runs = groupAdjacent(step.lines, (one, next) => nameOf(one.entry) === nameOf(next.entry));
-    for (const lines of runs) {
-      const name = nameOf(lines[0].entry);
-      const section = sections.get(name) ?? [];
-      section.push({ step, lines });
-      sections.set(name, section);
-    }
+    for (const lines of runs)
+      sections.getOrInsert(nameOf(lines[0].entry), []).push({ step, lines });
   }
   let hasFailed = false;
   await forEachConcurrently(sections.values(), concurrency, async (section) => {

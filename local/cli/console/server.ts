@@ -8,7 +8,7 @@
  */
 import { randomBytes, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
-import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
+import { mkdtempDisposable, readdir, readFile } from "node:fs/promises";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -38,13 +38,10 @@ const CONTENT_TYPES: Readonly<Record<string, string>> = {
 /** Loads the static files, keyed by URL path. The package ships them prebuilt; a checkout builds them first. */
 async function loadPages(): Promise<ReadonlyMap<string, ConsoleResponse>> {
   if (IS_PACKAGE) return await readPages(join(ROOT, "console"));
-  const dir = await mkdtemp(join(tmpdir(), "console-pages-"));
-  try {
-    await buildConsole(ROOT, { dir, isLocal: false });
-    return await readPages(dir);
-  } finally {
-    await rm(dir, { recursive: true, force: true });
-  }
+  await using temp = await mkdtempDisposable(join(tmpdir(), "console-pages-"));
+  const dir = temp.path;
+  await buildConsole(ROOT, { dir, isLocal: false });
+  return await readPages(dir);
 }
 
 async function readPages(dir: string): Promise<ReadonlyMap<string, ConsoleResponse>> {

@@ -15,12 +15,11 @@ import {
 const PREFIX = "edge-kv-patterns-";
 const RUN_FOLDER_NAME = new RegExp(`^${PREFIX}run_[0-9a-f]{12}$`);
 
-export interface RunFolder {
+export interface RunFolder extends AsyncDisposable {
   /** Unique to this run, and valid both as an `INSTANCE` and as a database name. */
   readonly name: string;
   /** An existing, empty folder. */
   readonly dir: string;
-  remove(): Promise<void>;
 }
 
 /** Creates the folder for a new run, and removes the folders of runs that were killed. */
@@ -33,7 +32,7 @@ export async function openRunFolder(): Promise<RunFolder> {
   // Use a subfolder, because a stack locks its own data folder.
   const dir = join(folder, "data");
   await mkdir(dir, { recursive: true, mode: 0o700 });
-  return { name, dir, remove: () => remove(folder, lock) };
+  return { name, dir, [Symbol.asyncDispose]: () => remove(folder, lock) };
 }
 
 async function removeAbandoned(): Promise<void> {

@@ -176,10 +176,6 @@ async function prepareBundle({ projectDir, stopped }: Run): Promise<string> {
   if (IS_PACKAGE) return join(ROOT, "worker");
   makeDataDir(projectDir);
   const folder = join(projectDir, "exec");
-  const lock = await lockFolder(folder, BUNDLE_TIMEOUT_MS);
-  try {
-    return (await bundleWorker(ROOT, folder, { stopped })).dir;
-  } finally {
-    await lock.release();
-  }
+  await using _lock = await lockFolder(folder, BUNDLE_TIMEOUT_MS);
+  return (await bundleWorker(ROOT, folder, { stopped })).dir;
 }

@@ -145,7 +145,7 @@ function failures(outcomes: readonly Outcome[], redact: Redact): readonly string
       const isCheck = probe.checks.some(({ name }) => name === step);
       const paragraph = `  ${redact(detail)}\n  To fix it: ${suggestFix(code, isCheck)}`;
       const name = isCheck ? `${probe.pattern} (${step})` : probe.pattern;
-      patterns.set(paragraph, [...(patterns.get(paragraph) ?? []), name]);
+      patterns.getOrInsert(paragraph, []).push(name);
     }
   }
   return [...patterns].map(([paragraph, names]) => `${names.join(", ")}:\n${paragraph}`);

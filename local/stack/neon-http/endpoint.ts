@@ -180,9 +180,7 @@ export class SqlEndpoint {
   }
 
   #getArrayTypes(database: SqlDatabase): ArrayTypes {
-    const arrayTypes = this.#elementTypes.get(database) ?? new ArrayTypes(database);
-    this.#elementTypes.set(database, arrayTypes);
-    return arrayTypes;
+    return this.#elementTypes.getOrInsertComputed(database, () => new ArrayTypes(database));
   }
 }
 

@@ -18,7 +18,7 @@ import { controlRoutes } from "./control/control-routes.ts";
 import { startControlServer } from "./control/control-server.ts";
 import { controlOrigins } from "./control/cors.ts";
 import { checkDataFolder } from "./data-folder.ts";
-import { type HostForwarder, startHostForwarder } from "./host-forwarding.ts";
+import { startHostForwarder } from "./host-forwarding.ts";
 import {
   controlPort,
   type PortBases,
@@ -99,33 +99,30 @@ export async function serveStack(options: StackOptions): Promise<void> {
   const external = typeof options.worker === "function" ? null : options.worker;
   // Fail with one line now, rather than with the log of the Worker's process.
   if (external === null) findMiniflare();
-  const lock = await lockDataFolder(
+  await using _lock = await lockDataFolder(
     dataDir,
     external === null ? workerUrl(bases) : `started by wrangler dev at ${external.url}`,
   );
-  let host: HostForwarder | null = null;
-  try {
-    removeStackFile(dataDir);
-    const leftovers = await stopLeftovers(dataDir);
-    if (leftovers.length > 0)
-      log(`Stopped processes left over from a killed stack: ${leftovers.join(", ")}`);
-    const uses = portUses(bases, isSingleDatabase, isolatesAheadMs.length).filter(
-      ({ option }) => external === null || option !== "--port",
-    );
-    const taken = await takenPorts(uses);
-    if (taken.length > 0) throw new Error(await takenPortsMessage(taken, bases, typed));
-    if (options.stopped.aborted) throw new Error(STOPPED_EARLY);
-    const ports = uses.map(({ port }) => port);
-    host = await startHostForwarder(options.host ?? null, ports);
-    if (host.notice !== null) log(host.notice);
-    const lacksPostgres = !needsPostgres(dataDir);
-    const shape = { isSingleDatabase, isolatesAheadMs, origins, lacksPostgres };
-    const plan = planStack(dataDir, bases, shape);
-    await serve(plan, { ...plan.stackConfig, host: host.name }, options);
-  } finally {
-    host?.close();
-    await lock.release();
-  }
+  removeStackFile(dataDir);
+  const leftovers = await stopLeftovers(dataDir);
+  if (leftovers.length > 0)
+    log(`Stopped processes left over from a killed stack: ${leftovers.join(", ")}`);
+  const uses = portUses(bases, isSingleDatabase, isolatesAheadMs.length).filter(
+    ({ option }) => external === null || option !== "--port",
+  );
+  const taken = await takenPorts(uses);
+  if (taken.length > 0) throw new Error(await takenPortsMessage(taken, bases, typed));
+  if (options.stopped.aborted) throw new Error(STOPPED_EARLY);
+  const ports = uses.map(({ port }) => port);
+  using cleanup = new DisposableStack();
+  const host = cleanup.adopt(await startHostForwarder(options.host ?? null, ports), (one) =>
+    one.close(),
+  );
+  if (host.notice !== null) log(host.notice);
+  const lacksPostgres = !needsPostgres(dataDir);
+  const shape = { isSingleDatabase, isolatesAheadMs, origins, lacksPostgres };
+  const plan = planStack(dataDir, bases, shape);
+  await serve(plan, { ...plan.stackConfig, host: host.name }, options);
 }
 
 /** `advertised` is the configuration with the host name that users see. */

@@ -6,18 +6,15 @@ import type { FaultEngine } from "../../stack/faults/engine.ts";
  * not race them.
  */
 export function holdDelays(faults: FaultEngine): () => void {
-  let resolveReleased = () => {};
-  const released = new Promise<void>((resolve) => {
-    resolveReleased = resolve;
-  });
+  const released = Promise.withResolvers<void>();
   const delay = faults.delay.bind(faults);
   const held = vi.spyOn(faults, "delay").mockImplementation(async (delayMs, closing) => {
-    if (delayMs > 0) await released;
+    if (delayMs > 0) await released.promise;
     return await delay(delayMs, closing);
   });
   const release = () => {
     held.mockRestore();
-    resolveReleased();
+    released.resolve();
   };
   onTestFinished(release);
   return release;

@@ -6,7 +6,7 @@
  * the command only has to succeed and print something.
  */
 import { execFile } from "node:child_process";
-import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { mkdtempDisposable, readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -43,20 +43,17 @@ export async function expectLinesWork(
     ({ command }) => !except || !command.includes(except),
   );
   // Replaces /tmp in the examples, because another test may run the same page concurrently.
-  const cwd = await mkdtemp(join(tmpdir(), "page-"));
+  await using temp = await mkdtempDisposable(join(tmpdir(), "page-"));
+  const cwd = temp.path;
   const env = { ...process.env, URL: url, KEY: key, KV_KEY: key, CONTROL: control };
-  try {
-    for (let time = 1; time <= times; time += 1) {
-      for (const { command, printed } of lines) {
-        const own = command.replaceAll(" /tmp/", " ./");
-        // Without --norc, bash may run the user's ~/.bashrc for every example, because its input is a socket.
-        const args = ["--norc", "-c", own];
-        const { stdout } = await run("bash", args, { cwd, env, timeout: LINE_TIMEOUT_MS });
-        expect(stdout.trim(), `${page}, time ${time}: ${command}`).toMatch(printed);
-      }
+  for (let time = 1; time <= times; time += 1) {
+    for (const { command, printed } of lines) {
+      const own = command.replaceAll(" /tmp/", " ./");
+      // Without --norc, bash may run the user's ~/.bashrc for every example, because its input is a socket.
+      const args = ["--norc", "-c", own];
+      const { stdout } = await run("bash", args, { cwd, env, timeout: LINE_TIMEOUT_MS });
+      expect(stdout.trim(), `${page}, time ${time}: ${command}`).toMatch(printed);
     }
-  } finally {
-    await rm(cwd, { recursive: true });
   }
 }
 

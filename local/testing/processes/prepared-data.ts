@@ -21,15 +21,11 @@ const BUNDLE_TIMEOUT_MS = 120_000;
 export async function copyBundle(dataDir: string, entry?: string): Promise<string> {
   const shared = entry === undefined ? SHARED : `${SHARED}-${basename(dirname(entry))}`;
   await mkdir(shared, { recursive: true });
-  const lock = await lockFolder(shared, BUNDLE_TIMEOUT_MS);
-  try {
-    const { dir } = await bundleWorker(ROOT, shared, { entry });
-    const copy = join(dataDir, basename(dirname(dir)), basename(dir));
-    await cp(dir, copy, { recursive: true });
-    return copy;
-  } finally {
-    await lock.release();
-  }
+  await using _lock = await lockFolder(shared, BUNDLE_TIMEOUT_MS);
+  const { dir } = await bundleWorker(ROOT, shared, { entry });
+  const copy = join(dataDir, basename(dirname(dir)), basename(dir));
+  await cp(dir, copy, { recursive: true });
+  return copy;
 }
 
 /** Pre-populates a new data folder, so that its first start is as fast as a restart. */

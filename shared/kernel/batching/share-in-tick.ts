@@ -19,9 +19,7 @@ export function shareInTick<Result>(): (
   const collect = collectInTick<Caller<Result>>((callers) => {
     const resultsByKey = new Map<string, Promise<Result>>();
     for (const { key, work, resolve } of callers.toSorted((a, b) => b.priority - a.priority)) {
-      const result = resultsByKey.get(key) ?? new Promise<Result>((settle) => settle(work()));
-      resultsByKey.set(key, result);
-      resolve(result);
+      resolve(resultsByKey.getOrInsertComputed(key, () => Promise.try(work)));
     }
   });
   return (key, work, priority = 0) =>

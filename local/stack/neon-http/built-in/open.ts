@@ -24,10 +24,7 @@ export async function openBuiltIn(options: BuiltInPostgresOptions): Promise<Buil
   const { folder, socketFolder, plan } = builtInServer(options);
   const lock = await lockFolder(folder);
   let state: "starting" | "up" | "restarting" = "starting";
-  let markLost = () => {};
-  const lost = new Promise<void>((resolve) => {
-    markLost = resolve;
-  });
+  const { promise: lost, resolve: markLost } = Promise.withResolvers<void>();
   const server = new ManagedProcess(plan, (_, event) => {
     if (event.kind === "ready") state = "up";
     if (event.kind !== "died" || state === "starting") return;

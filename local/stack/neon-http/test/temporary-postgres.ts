@@ -64,16 +64,12 @@ async function template(): Promise<string> {
   const folder = join(TEMPLATES, `postgres-template-${version}`);
   if (existsSync(folder)) return folder;
   await mkdir(TEMPLATES, { recursive: true });
-  const lock = await lockFolder(folder, TEMPLATE_TIMEOUT_MS);
-  try {
-    if (existsSync(folder)) return folder;
-    const draft = `${folder}.draft`;
-    await rm(draft, { recursive: true, force: true });
-    const { close } = await openBuiltIn({ folder: draft, main: MAIN });
-    await close();
-    await rename(draft, folder);
-    return folder;
-  } finally {
-    await lock.release();
-  }
+  await using _lock = await lockFolder(folder, TEMPLATE_TIMEOUT_MS);
+  if (existsSync(folder)) return folder;
+  const draft = `${folder}.draft`;
+  await rm(draft, { recursive: true, force: true });
+  const { close } = await openBuiltIn({ folder: draft, main: MAIN });
+  await close();
+  await rename(draft, folder);
+  return folder;
 }

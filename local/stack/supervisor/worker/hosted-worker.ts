@@ -32,7 +32,7 @@ interface HostOptions {
 export async function hostWorker(
   config: Omit<WorkerHostConfig, "port">,
   { port: requestedPort, env, ...log }: HostOptions = {},
-): Promise<HostedWorker> {
+): Promise<HostedWorker & AsyncDisposable> {
   const port = requestedPort ?? (await reservePort());
   const WORKER_HOST = JSON.stringify({ ...config, port } satisfies WorkerHostConfig);
   const host = new RunningProcess({
@@ -45,12 +45,14 @@ export async function hostWorker(
   await host.ready.catch(({ message }: Error) => {
     throw new Error(`The Worker did not start: ${message}`);
   });
+  const stop = () => host.stop(STOP_GRACE_MS);
   return {
     url: `http://127.0.0.1:${port}`,
     workerPid: childPids(host.pid)[0] ?? host.pid,
     kill: () => {
       for (const pid of childPids(host.pid)) signal(pid, "SIGKILL");
     },
-    stop: () => host.stop(STOP_GRACE_MS),
+    stop,
+    [Symbol.asyncDispose]: stop,
   };
 }
