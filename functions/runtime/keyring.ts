@@ -2,7 +2,6 @@
  * @module
  * The API keys that an isolate accepts, and those that it has recently verified.
  */
-import type { Config } from "../../shared/config/config.ts";
 import { expandScopes, type KeyScope } from "../../shared/config/scopes-and-tenants.ts";
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 
@@ -27,7 +26,19 @@ export interface Keyring {
   readonly verified: BoundedCache<Principal>;
 }
 
-export function createKeyring({ apiKeys }: Config): Keyring | null {
+/** Not taken from `Config`, because this module is in the package's declarations, which cannot describe its schemas. */
+interface ApiKey {
+  readonly id: string;
+  readonly sha256: string;
+  readonly tenant: string;
+  readonly scopes: readonly KeyScope[];
+}
+
+export function createKeyring({
+  apiKeys,
+}: {
+  readonly apiKeys: readonly ApiKey[] | null;
+}): Keyring | null {
   if (apiKeys === null) return null;
   const principals = new Map(
     apiKeys.map(({ id, sha256, tenant, scopes }) => [
