@@ -232,6 +232,7 @@ describe("the cart of a route", () => {
     expect(await ann.json()).toEqual([{ pen: 1 }, { cup: 1, pen: 1 }]);
     const bob = await post("/sign-in/bob", cookieOf(ann));
     expect(await bob.json()).toEqual([{}, { cup: 1 }]);
+    expect(await items(cookieOf(bob) ?? "")).not.toHaveProperty("code");
     expect(await items(cookieOf(ann) ?? "")).toMatchObject({ code: "no_session" });
   });
 });
