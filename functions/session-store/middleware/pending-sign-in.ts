@@ -25,10 +25,13 @@ export function previousCookie(
   replaced: SessionCookie | null,
 ): string | null {
   const context = requestCookieContext(exchange);
-  const { session } = exchange;
+  const { session, successor } = exchange;
   const rotatedOrDeleted = session?.setCookie(context) ?? null;
+  if (rotatedOrDeleted !== null) return rotatedOrDeleted;
+  if (replaced && session && successor)
+    return setCookie(context, successor, cookieLifetimeMs(session));
   // Hono's cookie is held back, but a framework's cookie store can only be overwritten.
-  if (rotatedOrDeleted !== null || exchange.onCookies === undefined) return rotatedOrDeleted;
+  if (exchange.onCookies === undefined) return null;
   if (replaced === null) return formatCookieDeletion(context);
   // Another tenant's session has not been read. Redis enforces its real lifetime.
   const lifeMs = session ? cookieLifetimeMs(session) : TIMEOUT_MS_MAX;

@@ -206,6 +206,21 @@ describe("withVisitor", () => {
     await expect(visit(signIn)).rejects.toThrow("read-only");
   });
 
+  it("keeps the previous session if a read-only store rejects a sign-in", async ({ expect }) => {
+    const { visit, makeReadOnly } = newRequest({ Cookie: await signedIn({ userId: "bob" }) });
+    makeReadOnly();
+    const created: string[] = [];
+    for (const respond of [() => "welcome", () => Promise.reject(REDIRECT)]) {
+      const signingIn = visit(async (visitor) => {
+        created.push(`${NAME}=${(await signIn(visitor)).cookie}`);
+        return await respond();
+      });
+      await expect(signingIn).rejects.toThrow("read-only");
+    }
+    expect(await Promise.all(created.map(isOpen))).toEqual([false, false]);
+    expect(await visit(userOf)).toBe("bob");
+  });
+
   it.for(["cookies", "headers"])(
     "explains a missing await before %s()",
     async (name, { expect }) => {

@@ -2,6 +2,9 @@
 import { Hono } from "hono";
 import { HTTPException } from "hono/http-exception";
 import { describe, inject, it } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
+import { withSession } from "../../index.ts";
+import { ORIGIN } from "../own-app.ts";
 import { DOORS, type Handler, openShop, optional, route } from "./doors.ts";
 
 const OPTIONS = { guests: true };
@@ -50,6 +53,31 @@ describe.for(Object.entries(DOORS))("a sign-in behind %s", ([, door]) => {
     expect(await Promise.all([...created, guest].map(isOpen))).toEqual([false, false, true]);
   });
 
+  it("that fails sends the successor of a cookie that has been rotated", async ({ expect }) => {
+    const { post, guest } = await guestWithPen();
+    const rotate: Handler = async ({ session }) => {
+      await session?.rotateOrThrow();
+      return new Response(null);
+    };
+    const { cookies } = await post(door(OPTIONS, rotate), guest);
+    expect(cookies).toHaveLength(1);
+    const failing = signIn(() => Promise.reject(new HTTPException(500)));
+    expect((await post(failing, guest)).cookies).toEqual(cookies);
+  });
+
+  it("that fails leaves her the session of another tenant", async ({ expect }) => {
+    const { post, signedIn, isOpen } = openShop(inject("redis"));
+    const north = await signedIn({ userId: "ann", tenant: "north" });
+    const inSouth = door({ tenant: () => "south" }, async (visitor) => {
+      await visitor.signInOrThrow({ userId: "ann" });
+      return await fail();
+    });
+    const failed = await post(inSouth, north, { MULTI_TENANT: "true" });
+    expect(failed.text).toBe("The audit log is down");
+    expect([north, undefined]).toContain(failed.cookies.at(-1));
+    expect(await isOpen(north)).toBe(true);
+  });
+
   it("that succeeds ends the previous session, although the new one is never used", async ({
     expect,
   }) => {
@@ -67,6 +95,23 @@ describe.for(Object.entries(DOORS))("a sign-in behind %s", ([, door]) => {
     await post(signIn(signOut), guest);
     expect(await isOpen(guest)).toBe(false);
   });
+});
+
+it("a sign-in is undone if withSession rethrows a 4xx, and has no store for the cookie", async ({
+  expect,
+}) => {
+  const log = spyOnLog("error");
+  const { env, guest, isOpen } = await guestWithPen();
+  const forbidden = { status: 403 };
+  let created = "";
+  const request = new Request(ORIGIN, { headers: { Cookie: guest } });
+  const signingIn = withSession(request, env, async (visitor) => {
+    created = `__Host-sid=${(await visitor.signInOrThrow({ userId: "ann" })).cookie}`;
+    throw forbidden;
+  });
+  await expect(signingIn).rejects.toBe(forbidden);
+  expect([await isOpen(created), await isOpen(guest)]).toEqual([false, true]);
+  expect(log).toHaveBeenCalledWith(expect.stringContaining("cookie was not sent"));
 });
 
 describe("an error that onError turns into a response", () => {
