@@ -171,9 +171,7 @@ export class Life {
       this.#model.send(message);
       limits.push(limit);
     }
-    await vi.waitFor(async () => {
-      for (const name of this.#model.handlers) await this.#expectIdle(name);
-    }, PATIENT);
+    await this.#untilIdle();
     for (const [name, message] of this.#handled.splice(0)) this.#model.handle(name, message);
     for (const name of this.#model.handlers) {
       const { owed, isPaused } = this.#model.group(name);
@@ -193,6 +191,8 @@ export class Life {
 
   /** Checks that no dead letter is out of reach, and that no group with a successor holds messages back. */
   async checkLeftovers(): Promise<void> {
+    await this.recover();
+    await this.#untilIdle();
     const { groups } = await this.#app.kv.topic("orders").stats();
     const reachable = new Set<unknown>();
     for (const { group } of groups) {
@@ -207,12 +207,9 @@ export class Life {
     this.#log("lower maxLength to 1, and delete", removed);
     for (const name of removed) await this.#group(name).destroy();
     await this.#app.run([{ ...release, maxLength: 1 }]);
-    this.#model.inForce.consumedTopic = [release.numbers.consumedTopic];
     for (const _visitor of [1, 2, 3, 4, 5, 6]) {
       await this.#visit(0, "done");
-      await vi.waitFor(async () => {
-        for (const name of handlers) await this.#expectIdle(name);
-      }, PATIENT);
+      await this.#untilIdle();
     }
   }
 
@@ -265,6 +262,12 @@ export class Life {
     const { limit, error } = await this.#app.visit(message, version);
     expect(error, "the error of a request").toBeUndefined();
     return { message, limit };
+  }
+
+  #untilIdle(): Promise<void> {
+    return vi.waitFor(async () => {
+      for (const name of this.#model.handlers) await this.#expectIdle(name);
+    }, PATIENT);
   }
 
   /** Throws unless the handler is paused like the model's, or has nothing left but messages that fail for now. */
