@@ -80,6 +80,13 @@ describe("the variables of dev", () => {
     expect(readConfig(variables)).toMatchObject({ corsOrigins: ["localhost"], apiKeys: [{}, {}] });
   });
 
+  it("are not taken from a running stack that lacks the app's Postgres", async ({ expect }) => {
+    const { open } = projectWith({
+      "data/stack.json": JSON.stringify({ pid: process.pid, postgres: null }),
+    });
+    await expect(open(["postgres"])).rejects.toThrow("needs Postgres, but the running stack");
+  });
+
   it("do not take a constant or a longer name for such a read", async ({ expect }) => {
     const { open, logged } = projectWith({ "a.ts": "const CORS_ORIGINS = env.MY_CORS_ORIGINS;" });
     const { variables, close } = await open();

@@ -1,27 +1,11 @@
 /** @module Calls the user's Wrangler. */
 import { spawn } from "node:child_process";
 import { mkdtempDisposableSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
-import { pathToFileURL } from "node:url";
 import { IS_PACKAGE } from "../../command-support/install-location.ts";
 import { isWindows, windowsAdvice } from "../../command-support/native-windows.ts";
 import { STOP_SIGNALS } from "../../command-support/stop-signals.ts";
-
-/** The installed package uses the Wrangler of the project in which the command was run. */
-async function loadWrangler(): Promise<typeof import("wrangler")> {
-  if (!IS_PACKAGE) return import("wrangler");
-  let path: string;
-  try {
-    path = createRequire(resolve("package.json")).resolve("wrangler");
-  } catch {
-    throw new Error(
-      "Wrangler is not installed in this folder. Install it: npm install -D wrangler",
-    );
-  }
-  return import(pathToFileURL(path).href);
-}
 
 /**
  * A Worker that has never been deployed has no secrets.
@@ -47,7 +31,7 @@ export async function listSecrets(
 
 /** Parses text with Wrangler's own `.dev.vars` reader, so that the two cannot disagree. */
 export async function parseDevVars(text: string): Promise<Readonly<Record<string, string>>> {
-  const { unstable_getVarsForDev } = await loadWrangler();
+  const { unstable_getVarsForDev } = await import("wrangler");
   using folder = mkdtempDisposableSync(join(tmpdir(), "deploy-"));
   writeFileSync(join(folder.path, ".dev.vars"), text, { mode: 0o600 });
   const isSilent = true;
