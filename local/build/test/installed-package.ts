@@ -60,6 +60,8 @@ export async function installPackage(app: string): Promise<InstalledPackage> {
   await cp(app, folder, { recursive: true });
   await mkdir(join(folder, "node_modules", "@cloudflare"), { recursive: true });
   const types = join("node_modules", "@cloudflare", "workers-types");
+  // npm may have installed another version, as an optional peer of Wrangler.
+  await rm(join(folder, types), { recursive: true, force: true });
   await symlink(join(ROOT, types), join(folder, types));
   const bundles = new Map<string, Promise<Bundle>>();
   return {
