@@ -56,7 +56,7 @@ describe.for(Object.entries(DOORS))("a sign-in behind %s", ([, door]) => {
   it("that fails sends the successor of a cookie that has been rotated", async ({ expect }) => {
     const { post, guest } = await guestWithPen();
     const rotate: Handler = async ({ session }) => {
-      await session?.rotateOrThrow();
+      await session?.rotateOrThrow("periodic");
       return new Response(null);
     };
     const { cookies } = await post(door(OPTIONS, rotate), guest);
