@@ -79,6 +79,10 @@ describe("the installed package", () => {
     const env = { ...process.env, EDGE_KV_PATTERNS_CACHE: join(app, "cache") };
     const help = await run(command, ["start", "--help"], { cwd: app, env });
     expect(help.stdout).toContain("Usage: npx edge-kv-patterns start [options]");
+    const asOldNode = `--import=data:text/javascript,Object.defineProperty(process.versions,"node",{value:"24.0.0"})`;
+    await expect(run(process.execPath, [asOldNode, command, "--help"])).rejects.toThrow(
+      "Install Node.js 26",
+    );
     await run(command, ["init", "worker"], { cwd: app, env });
     const written = JSON.parse(readFileSync(join(app, "worker", "package.json"), "utf8"));
     expect(written.dependencies["edge-kv-patterns"]).toMatch(/^file:edge-kv-patterns-.*\.tgz$/);
