@@ -60,8 +60,6 @@ export async function installPackage(app: string): Promise<InstalledPackage> {
   await cp(app, folder, { recursive: true });
   await mkdir(join(folder, "node_modules", "@cloudflare"), { recursive: true });
   const types = join("node_modules", "@cloudflare", "workers-types");
-  // npm may have installed another version, as an optional peer of Wrangler.
-  await rm(join(folder, types), { recursive: true, force: true });
   await symlink(join(ROOT, types), join(folder, types));
   const bundles = new Map<string, Promise<Bundle>>();
   return {
@@ -100,7 +98,8 @@ async function install(installed: string): Promise<void> {
   await writeFile(join(draft, "package.json"), JSON.stringify({ private: true, type: "module" }));
   const { devDependencies } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8"));
   const wanted = [tarball, `hono@${devDependencies[HONO]}`];
-  await run("npm", ["install", "--no-audit", "--no-fund", ...wanted], draft);
+  // Wrangler is too large to copy for each test, so those that need it link the checkout's.
+  await run("npm", ["install", "--legacy-peer-deps", "--no-audit", "--no-fund", ...wanted], draft);
   await rename(draft, installed);
 }
 
