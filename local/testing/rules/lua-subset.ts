@@ -27,6 +27,8 @@
  * 11. Do not rely on the order of `pairs`, `HKEYS` or `HGETALL`, or on the start of an error message. The order
  *     differs, and an error starts with `@user_script:N:`.
  * 12. Start `XPENDING` at the next ID instead of `(id`. Upstash documents an exclusive start only for `XRANGE`.
+ * 13. Do not assign `a and b` to an existing local that may be truthy, unless an `or` follows. If `a` is false,
+ *     gopher-lua can leave the old value. A new `local`, a table field and `a and b or c` are safe.
  *
  * Comments are stripped before Redis sees a script, but line numbers are preserved and continue across joined files.
  * gopher-lua is at https://github.com/yuin/gopher-lua.

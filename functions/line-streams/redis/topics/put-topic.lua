@@ -62,7 +62,8 @@ if config then
   local is_kept = mode == 'keep' or mode == 'release' and not stored.owned or is_superseded(stored, request)
   -- A sender that declares no limits removes only those of a sender, not those of a push consumer or an operator.
   if request.revision and limits == '- -' and mode ~= 'release' then
-    has_applied = not stored.owned and (stored.declared or stored.revision ~= '0' or old_limits == limits)
+    local is_from_operator = not stored.declared and stored.revision == '0' and old_limits ~= limits
+    has_applied = not (stored.owned or is_from_operator)
   end
   local revision_before = stored.revision
   local new_limits = old_limits
