@@ -7,6 +7,7 @@
  */
 import {
   CONSUMER_STATE_KEY,
+  DEFINITION_STORAGE_KEY,
   type Lineage,
 } from "../../shared/protocols/line-streams/push-consumers.ts";
 
@@ -48,6 +49,7 @@ export class StoredLineage {
       isActive: false,
       lacksSiblings: true,
       upgrade: { atMs: nowMs, announcedUntilMs: state.expectedUntilMs },
+      wasOnlyAnnounced: this.#kv.get(DEFINITION_STORAGE_KEY) === undefined || undefined,
     });
   }
 

@@ -22,7 +22,10 @@ import {
   parseGroup,
 } from "../../../shared/protocols/line-streams/group-config.ts";
 import { GROUP_DEFAULTS } from "../../../shared/protocols/line-streams/limits.ts";
-import type { Lineage } from "../../../shared/protocols/line-streams/push-consumers.ts";
+import {
+  DEFINITION_STORAGE_KEY,
+  type Lineage,
+} from "../../../shared/protocols/line-streams/push-consumers.ts";
 import {
   encodeLimits,
   hasLimits,
@@ -53,8 +56,6 @@ interface StoredDefinition {
   readonly config: string;
 }
 
-export const DEFINITION_STORAGE_KEY = "defined";
-
 export interface DefinitionHost {
   readonly storage: SyncKvStorage;
   readonly clock: Clock;
@@ -66,6 +67,8 @@ export interface DefinitionHost {
   readonly objects: GroupObjects;
   /** Returns the topic's groups that have a handler or webhook in this code. */
   listDeclared(): readonly string[];
+  /** Those that have `alertOnDeadLetters`. */
+  readonly alerting: readonly string[];
 }
 
 export class DeclaredGroup {
@@ -177,9 +180,16 @@ export class DeclaredGroup {
       );
     const stored = { declaration, config: putResult.group.text };
     host.storage.put(DEFINITION_STORAGE_KEY, stored satisfies StoredDefinition);
-    const { upgrade } = this.#lineage;
+    const { upgrade, wasOnlyAnnounced } = this.#lineage;
     const declared = host.listDeclared();
-    host.lineage.save({ group: name, declared, heirs: [name], isActive: true, upgrade });
+    host.lineage.save({
+      group: name,
+      declared,
+      heirs: [name],
+      isActive: true,
+      upgrade,
+      wasOnlyAnnounced,
+    });
     this.#revision = putResult.group.revision;
     this.#verifyAtMs = host.clock() + DEFINITION_TTL_MS;
     if (putResult.hasInheritedPause) this.#reportInheritedPause(predecessors);
@@ -198,7 +208,7 @@ export class DeclaredGroup {
    */
   async #findStart() {
     const { topic, group: name } = this.#group;
-    const { objects } = this.#host;
+    const { objects, alerting } = this.#host;
     const context = this.#host.createContext();
     const stored = await attemptRead(context.attempts, (timeoutMs) =>
       readTopicWithGroups(context, topic, { timeoutMs }),
@@ -208,10 +218,9 @@ export class DeclaredGroup {
     const absent = await objects.describe(groups.filter((group) => !declared.includes(group)));
     const candidates = new Map([...absent].filter(([group]) => !retired.includes(group)));
     if ([...candidates.values()].some(({ lineage }) => lineage?.lacksSiblings)) {
-      const siblings = await objects.describe(groups.filter((group) => declared.includes(group)));
-      for (const entry of siblings) candidates.set(...entry);
+      for (const entry of await objects.describe(declared)) candidates.set(...entry);
     }
-    const predecessors = findPredecessors(name, declared, candidates);
+    const predecessors = findPredecessors(name, { declared, alerting }, candidates);
     const lineage = this.#lineage;
     const isLive = groups.includes(name) && !retired.includes(name);
     const own = isLive && ownsBacklog(lineage) ? [name] : [];

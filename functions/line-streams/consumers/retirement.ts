@@ -13,7 +13,11 @@ import { findSuccessors } from "./succession.ts";
 
 interface RetirementHost {
   readonly objects: GroupObjects;
+  /** The topic's groups that have `alertOnDeadLetters`. */
+  readonly alerting: readonly string[];
   createContext(): StreamsContext;
+  /** Stores the successors of a group from before format 23, so that later renames pass on only their work. */
+  setHeirs(heirs: readonly string[]): void;
 }
 
 /**
@@ -21,7 +25,7 @@ interface RetirementHost {
  * `removed` means that there is no successor.
  */
 export async function retire(
-  { objects, createContext }: RetirementHost,
+  { objects, alerting, createContext, setHeirs }: RetirementHost,
   of: ConsumedGroup,
   lineage: Lineage,
 ): Promise<"retired" | "waiting" | "removed"> {
@@ -32,9 +36,15 @@ export async function retire(
   );
   if (!stored?.groups.includes(of.group)) return "removed";
   if (!stored.retired.includes(of.group)) {
-    const others = await objects.describe(lineage.lacksSiblings ? stored.groups : []);
-    const successors = findSuccessors(lineage, others);
-    if (successors.length === 0 && !lineage.isRetired) return "removed";
+    const { lacksSiblings, heirs } = lineage;
+    const others = await objects.describe(
+      lacksSiblings ? [...new Set([...stored.groups, ...heirs])] : [],
+    );
+    const successors = findSuccessors(lineage, others, alerting);
+    if (successors.length === 0 && !lineage.isRetired) {
+      if (lacksSiblings) setHeirs(successors);
+      return "removed";
+    }
     const states = [...(await objects.describe(successors))];
     if (!states.every(([group, { declared }]) => declared.includes(group))) return "waiting";
     const isLive = (group: string) =>
@@ -44,6 +54,7 @@ export async function retire(
     await objects.start(unready.map(([group]) => group));
     const isReady = unready.length === 0;
     if (!isReady || !(await retireGroup(createContext(), of, successors))) return "waiting";
+    if (lacksSiblings) setHeirs(successors);
   }
   context.note(of.topic, { kind: "gone", group: of.group });
   return "retired";

@@ -5,6 +5,8 @@
 
 /** The storage key of the object's state, whose field `of` names its group. */
 export const CONSUMER_STATE_KEY = "consumed";
+/** The storage key under which the object records that it has stored its group in Redis. */
+export const DEFINITION_STORAGE_KEY = "defined";
 /** The consumer name under which the object receives messages. It may append `-2`, `-3` and so on. */
 export const CONSUMER_NAME = "worker";
 /** The object's longest pause between two fetches while Redis is unavailable. */
@@ -33,4 +35,6 @@ export interface Lineage {
   readonly lacksSiblings?: true;
   /** When an object from before format 23 was upgraded, and the end of its last announcement until then. */
   readonly upgrade?: { readonly atMs: number; readonly announcedUntilMs: number } | undefined;
+  /** Before format 23, sends were announced to the object, but it never stored its group. */
+  readonly wasOnlyAnnounced?: true | undefined;
 }

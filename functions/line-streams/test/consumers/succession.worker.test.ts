@@ -122,7 +122,10 @@ describe("a renamed handler", () => {
     }
     await app.retired("a");
     expect(await app.statsOf("a")).toMatchObject({ isReplaced: true, dead: 1, lag: 0 });
+    await app.topic.group("c").pause();
     await app.topic.group("a").redrive();
+    expect((await app.topic.group("c").waiting()).messages).toMatchObject([{ payload: "dead" }]);
+    await app.topic.group("c").resume();
     await expect.poll(() => app.handled["c"]).toEqual(["c", "dead"]);
   });
 
@@ -239,4 +242,72 @@ it("the first deployment after 0.17.0 replaces only what that still declared", a
   });
   expect(await app.statsOf("successor")).toMatchObject({ pending: 1 });
   expect(await app.statsOf("left")).toMatchObject({ lag: 3 });
+});
+
+describe("after the upgrade from 0.17.0", () => {
+  it("a handler that was removed under it is no predecessor of a later rename", async ({
+    expect,
+  }) => {
+    const app = createApp();
+    await app.deploy({ left: {}, a: {} });
+    await app.send("both");
+    await app.topic.group("left").pause();
+    await app.deploy({ a: {} });
+    await app.downgrade("left", 2 * HOUR_MS);
+    await app.downgrade("a", HOUR_MS);
+    await app.send("a");
+    await until(() => logged.join().includes("no longer has a handler"));
+    for (const group of ["b", "c"]) {
+      await app.deploy({ [group]: {} });
+      await app.send(group);
+      expect(await app.statsOf(group)).not.toHaveProperty("pausedAt");
+      expect(app.handled[group]).toEqual([group]);
+    }
+  });
+
+  it("a handler that was removed with it is no predecessor of a later rename", async ({
+    expect,
+  }) => {
+    const app = createApp();
+    await app.deploy({ removed: {}, a: {} });
+    await app.send("both");
+    await app.deploy({ a: {} });
+    for (const group of ["removed", "a"]) await app.downgrade(group, HOUR_MS);
+    await app.send("a");
+    await until(() => logged.join().includes("no longer has a handler"));
+    await app.deploy({ b: {} });
+    await app.send("b");
+    expect(app.handled["b"]).toEqual(["b"]);
+  });
+
+  /** Renames a handler that has a retry left. `downgrade` leaves the objects as they were before the upgrade. */
+  async function rename(
+    kept: Settings,
+    downgrade: (app: ReturnType<typeof createApp>) => Promise<unknown>,
+  ) {
+    const app = createApp();
+    await app.deploy({ a: { ...LATEST, ...FAILING }, kept });
+    await app.send("failed");
+    await app.deploy({ b: LATEST, kept });
+    await app.downgrade("a", HOUR_MS);
+    await downgrade(app);
+    await app.send("new");
+    return app;
+  }
+
+  it("a rename skips nothing if another handler has had a dead letter since the last send", async ({
+    expect,
+  }) => {
+    const app = await rename({ alertOnDeadLetters: true }, (app) => app.downgrade("kept", 60_000));
+    expect(await app.statsOf("b")).toMatchObject({ pending: 1 });
+    await app.retired("a");
+  });
+
+  it("a rename skips nothing if a sender had it before the objects", async ({ expect }) => {
+    const app = await rename({}, (app) =>
+      Promise.all(["b", "kept"].map((group) => app.downgrade(group, 1_000))),
+    );
+    expect(await app.statsOf("b")).toMatchObject({ pending: 1 });
+    await app.retired("a");
+  });
 });
