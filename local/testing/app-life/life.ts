@@ -158,7 +158,8 @@ export class Life {
     this.#log("Redis loses its data under", this.#model.handlers);
     await this.#app.stop();
     await this.#options.flushRedis();
-    this.#model.loseData();
+    const hasPolicies = this.#options.policyStore === "redis";
+    this.#model.loseData(SETTINGS.filter((setting) => hasPolicies || setting !== "policy"));
     this.#deadLetters.clear();
     await this.start();
   }

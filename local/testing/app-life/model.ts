@@ -146,13 +146,13 @@ export class Model {
     return { declared: this.release.numbers, inForce: { ...this.inForce } };
   }
 
-  /** Redis has lost everything, and the code declares it all again. */
-  loseData(): void {
+  /** Redis has lost everything, and the code declares again the settings that were stored there. */
+  loseData(settings: readonly Setting[]): void {
     this.#hasLostData = true;
     this.#retained = [];
     this.groups.clear();
     for (const name of this.handlers) this.groups.set(name, this.#start(undefined));
-    for (const setting of SETTINGS) this.inForce[setting] = [this.release.numbers[setting]];
+    for (const setting of settings) this.inForce[setting] = [this.release.numbers[setting]];
   }
 
   /** A backup never overrides newer code. It may bring back an operator's change of the same code. */
