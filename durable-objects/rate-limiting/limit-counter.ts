@@ -74,7 +74,7 @@ export class LimitCounter<Env extends WorkerEnv = WorkerEnv> extends DurableObje
 
   async perform<Name extends StepName>(step: Name, call: CallOf<Name>): Promise<ReplyOf<Name>> {
     // Before the policy is stored, so that no backup can miss it.
-    if (step === "putPolicy") await registerTenant(this.ctx, this.#peers());
+    if (step === "writePolicy") await registerTenant(this.ctx, this.#peers());
     const { storage } = this.ctx;
     const nowMs = Date.now();
     const rows = new Rows(storage.sql, nowMs);

@@ -6,7 +6,7 @@ import {
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { judgeLevels, settleLevel } from "./gcra-and-quota.ts";
 import { idempotent, type StepContext } from "./idempotency.ts";
-import { deletePolicy, policyTexts, putPolicy, readPolicies } from "./policies.ts";
+import { deletePolicy, policyTexts, readPolicies, writePolicy } from "./policies.ts";
 import { countWindow, readWindows, settleBucket, settleCounter, takeTokens } from "./windows.ts";
 
 /** The function for each step. Each function changes `context.rows`, which its caller then saves. */
@@ -27,7 +27,7 @@ export const STEPS: {
       for (const name of call.counts) context.rows.ofKey(call.key).delete(name);
       return { kind: "reset" };
     }),
-  putPolicy,
+  writePolicy,
   deletePolicy,
   readPolicies,
   policyTexts,

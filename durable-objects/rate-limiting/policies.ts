@@ -11,7 +11,7 @@ import type {
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { idempotent, type StepContext } from "./idempotency.ts";
 
-type PolicyWrite = CallOf<"putPolicy">;
+type PolicyWrite = CallOf<"writePolicy">;
 
 interface StoredPolicy extends Pick<PolicyWrite, "definition" | "continuity" | "timeZone"> {
   readonly revision: number;
@@ -31,7 +31,7 @@ interface Replacement {
 const POLICIES_ROW = "policies";
 const REPLACEMENT_TTL_MS = 86_400_000;
 
-export function putPolicy(context: StepContext, requested: PolicyWrite): ReplyOf<"putPolicy"> {
+export function writePolicy(context: StepContext, requested: PolicyWrite): ReplyOf<"writePolicy"> {
   return idempotent(context, requested, () => {
     const { name, definition, continuity, definitionRevision } = requested;
     const policies = context.rows.named(POLICIES_ROW);
@@ -93,7 +93,7 @@ function newSettings(context: StepContext, { definition, continuity, timeZone }:
   return {
     revision: nextRevision(context),
     definition,
-    // In the stored format, that of a token bucket ends with its burst, which `putPolicy` does not compare.
+    // In the stored format, that of a token bucket ends with its burst, which `writePolicy` does not compare.
     continuity: algorithm === "token-bucket" ? `${continuity}/${burst}` : continuity,
     timeZone,
   };

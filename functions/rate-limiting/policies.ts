@@ -60,7 +60,7 @@ export async function putPolicy(
   };
   const sentAtMs = context.attempts.clock();
   const reply = await writeOnce(context, (once, timeoutMs) =>
-    context.store.run("putPolicy", { ...once, ...requested }, timeoutMs),
+    context.store.run("writePolicy", { ...once, ...requested }, timeoutMs),
   );
   if (reply.kind === "too_many") return reply;
   const policy = toStoredPolicy(name, reply);

@@ -61,10 +61,10 @@ import slidingWindowSource from "./sliding-window.lua";
 import tokenBucketSource from "./token-bucket.lua";
 
 /**
- * Steps that run even when Redis is full. `reset` and `deletePolicy` free space. `putPolicy` precedes the checks of a
+ * Steps that run even when Redis is full. `reset` and `deletePolicy` free space. `writePolicy` precedes the checks of a
  * caller that has a definition, and the number of policies is limited.
  */
-const STEPS_ALLOWED_WHEN_FULL: readonly StepName[] = ["reset", "deletePolicy", "putPolicy"];
+const STEPS_ALLOWED_WHEN_FULL: readonly StepName[] = ["reset", "deletePolicy", "writePolicy"];
 
 export function redisStore(redis: RedisPort, space: LimitSpace): LimitStore {
   const storeWith = (guess: Target["guess"]): LimitStore => ({
@@ -285,7 +285,7 @@ const STEPS: { readonly [Name in StepName]: StepRunner<Name> } = {
       [expiresAtMs, answerUntilMs],
     ],
   ),
-  putPolicy: script<"putPolicy">(
+  writePolicy: script<"writePolicy">(
     defineScript(withClock(withReplacements(putPolicySource)), fromList(decodePutPolicy)),
     (call, space) => {
       const { operation, name, definition, continuity, policiesMax, expiresAtMs } = call;
@@ -398,7 +398,7 @@ function decodeSettlement<State>(
   return { kind, units, facts: decodeFacts(numbers), isReplay: integer(isReplay) === 1 };
 }
 
-function decodePutPolicy(reply: readonly RedisReply[]): ReplyOf<"putPolicy"> {
+function decodePutPolicy(reply: readonly RedisReply[]): ReplyOf<"writePolicy"> {
   const [kind, defined, replacements, policy] = reply;
   switch (kind) {
     case "created":

@@ -95,6 +95,16 @@ describe("definitions of a policy with revisions", () => {
     }
   });
 
+  itOnBothStores("do not refill a token bucket by replacing each other", async ({ expect }) => {
+    const { check } = createCalls(fixture);
+    for (const allowed of [true, false, false]) {
+      for (const limit of [3, 5]) {
+        await put({ algorithm: "token-bucket", limit, windowMs: MONTH_MS }, 0);
+        expect(await check("api", "ann", allowed ? limit : 1)).toMatchObject({ allowed });
+      }
+    }
+  });
+
   itOnBothStores(
     "are rejected for another algorithm, unless they are older",
     async ({ expect }) => {

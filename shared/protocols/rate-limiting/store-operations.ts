@@ -24,7 +24,8 @@ export interface Steps {
    */
   readWindows: Step<ReadWindows, readonly (number | Tokens | null)[]>;
   reset: Step<Reset, { readonly kind: "reset" } | Expired>;
-  putPolicy: Step<PutPolicy, PolicyPut | Expired>;
+  /** An older object knows `putPolicy`, and would take a declaration without a revision for an operator's change. */
+  writePolicy: Step<PutPolicy, PolicyPut | Expired>;
   deletePolicy: Step<PolicyName & IdempotentWrite, { readonly kind: "deleted" } | Expired>;
   /** Reads one policy, or all policies if the name is empty. */
   readPolicies: Step<PolicyName, readonly (PolicyName & PolicyRow)[]>;

@@ -70,7 +70,27 @@ describe("a limiter without Redis", () => {
     const cold = patterns({ ...bindings, LIMIT_COUNTER: { getByName } });
     const result = await cold.rateLimit("api", { ...rule, revision: 2 }).check("ann");
     expect(result).toMatchObject({ allowed: true, remaining: 8 });
-    expect(calls.sort()).toEqual(["guessed tokenBucket", "putPolicy", "readPolicies"]);
+    expect(calls.sort()).toEqual(["guessed tokenBucket", "readPolicies", "writePolicy"]);
+  });
+
+  it("rejects the policy write of a 0.17.0 Worker, in which revision 0 meant an operator's change", async ({
+    expect,
+  }) => {
+    await runInDurableObject(env.LIMIT_COUNTER.getByName(crypto.randomUUID()), async (counter) => {
+      const call = {
+        name: "api",
+        operation: "old-worker",
+        expiresAtMs: Date.now() + HOUR_MS,
+        answerUntilMs: Date.now() + HOUR_MS,
+        definition: `1 gcra 10 ${HOUR_MS} 10 closed`,
+        continuity: "gcra",
+        timeZone: "",
+        definitionRevision: 0,
+        policiesMax: 1_000,
+      };
+      await expect(counter.perform("putPolicy" as "writePolicy", call)).rejects.toThrow(TypeError);
+      expect(await counter.perform("readPolicies", { name: "" })).toEqual([]);
+    });
   });
 
   it("allows exactly the limit, although its objects are killed in between", async ({ expect }) => {
