@@ -14,7 +14,7 @@ import {
 const LINEAGE_KEY = "lineage";
 
 /** Returns the lineage after a deployment whose code has the groups `declared`. */
-export function followDeployment(before: Lineage, declared: readonly string[]): Lineage {
+function followDeployment(before: Lineage, declared: readonly string[]): Lineage {
   // A group that is back in the code is active only once its object has stored it.
   if (declared.includes(before.group)) return before;
   const hasLeft = !before.heirs.includes(before.group);
