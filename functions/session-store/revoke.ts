@@ -51,7 +51,7 @@ export async function endSession(
     runEnd(
       evenIfFull(context.redis),
       [session, user, target.session, ...(linked === null ? [] : [linked.user, linked.session])],
-      [tokenHash(cookie.token), publicId, expiresAtMs],
+      [tokenHash(cookie.token), publicId, expiresAtMs, context.isSignInPending ? "undo" : ""],
       { timeoutMs },
     ),
   );

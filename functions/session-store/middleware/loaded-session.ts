@@ -146,11 +146,11 @@ export class LoadedSession implements CurrentSession {
   }
 
   /** Ends this session alone. Its cookie is withdrawn first, so that the browser does not get it even if Redis fails. */
-  async abandon(): Promise<void> {
+  async abandon(state: Pick<SessionAccess, "isSignInPending">): Promise<void> {
     if (this.#isEnded) return;
     this.isAbandoned = true;
     this.#markEnded();
-    await endSession(this.#getAccess(), this.#cookie);
+    await endSession({ ...this.#getAccess(), ...state }, this.#cookie);
   }
 
   #markEnded(): void {

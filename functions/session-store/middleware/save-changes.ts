@@ -26,7 +26,9 @@ export async function saveChanges(
     runMonitored(exchange, labels, () => session.save()),
   );
   if (exchange.createdCookie !== undefined && session.hasLostChanges)
-    await catchStoreFailure({ action: "undoing a sign-in", tenant }, () => session.abandon());
+    await catchStoreFailure({ action: "undoing a sign-in", tenant }, () =>
+      session.abandon({ isSignInPending: exchange.pendingSignIns !== undefined }),
+    );
   return failure;
 }
 

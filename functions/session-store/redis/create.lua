@@ -94,6 +94,11 @@ if recorded then
   end
   -- A rejected adoption may succeed next time.
   if (recorded_id and not is_outdated) or result == 'too_many_sessions' then
+    if adoption == 'adopt' and recorded_id then
+      -- Either sign-in can still fail, and must then leave the session to the other.
+      local others = string.match(redis.call('HGET', user_key, 'o:' .. recorded_id) or '0', '^%d+')
+      redis.pcall('HSET', user_key, 'o:' .. recorded_id, string.format('%.0f 0 0 -', others + 1))
+    end
     return { 'result', recorded_nonce, result, 1, {}, replaces }
   end
 end
@@ -170,9 +175,9 @@ local obsolete = {}
 for field, value in pairs(user) do
   local kind, id = string.match(field, '^(.):(.*)$')
   local seen_ms, until_ms = string.match(value, '^%S+ (%S+) (%S+) ')
-  if kind == 's' and tonumber(until_ms) <= now then
+  if (kind == 's' and tonumber(until_ms) <= now) or (kind == 'o' and not user['s:' .. id]) then
     obsolete[#obsolete + 1] = field
-  elseif id and id ~= old_id and not is_being_replaced(id) then
+  elseif id and kind ~= 'o' and id ~= old_id and not is_being_replaced(id) then
     if kind == 's' then
       active[#active + 1] = { field = field, seen_ms = tonumber(seen_ms) }
     else

@@ -5,10 +5,11 @@
  *
  *     s:<public id>   `<created> <last seen> <expires> <device as JSON>`     times in ms since 1970
  *     r:<public id>   `<time> <time> 0 <public id of its successor>`           a sign-in has replaced this session
+ *     o:<public id>   `<count> 0 0 -`                                          how many other sign-ins have got it too
  *
  * `s:` is written when the session is created or touched. Without it the session has ended. The list leaves out
- * expired sessions; the next creation removes their fields. `r:` has the form of an expired session, so that scripts
- * which only count or revoke can treat all fields alike.
+ * expired sessions; the next creation removes their fields. The others have the form of an expired session, so that
+ * scripts which only count or revoke can treat all fields alike.
  */
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";

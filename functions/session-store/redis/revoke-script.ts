@@ -47,7 +47,7 @@ export interface EndReply extends Replacement {
 
 export const runEnd = defineScript<
   [session: string, user: string, toEnd: string, ...linked: string[]],
-  [tokenHash: string, publicId: string, expiresAtMs: number],
+  [tokenHash: string, publicId: string, expiresAtMs: number, mode: string],
   EndReply | Expired
 >(withAuthentication(endSource), (reply) => {
   const [kind, replaced] = list(reply);

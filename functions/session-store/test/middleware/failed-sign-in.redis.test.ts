@@ -86,6 +86,38 @@ describe.for(Object.entries(DOORS))("a sign-in behind %s", ([, door]) => {
     await expect.poll(() => isOpen(guest)).toBe(false);
   });
 
+  it.for([
+    ["first", [true, false]],
+    ["second", [false, true]],
+    ["each", [true, true]],
+  ] as const)(
+    "that is sent twice ends the session only if both fail: the %s does",
+    async ([, failures], { expect }) => {
+      const { post, guest, isOpen } = await guestWithPen();
+      const bothSignedIn = Promise.withResolvers<void>();
+      let cookie = "";
+      const clicks: Promise<unknown>[] = [];
+      for (const fails of failures) {
+        const signedIn = Promise.withResolvers<void>();
+        const click: Handler = async (visitor) => {
+          cookie = (await visitor.signInOrThrow({ userId: "ann", adopt: true })).cookie;
+          signedIn.resolve();
+          await bothSignedIn.promise;
+          return fails ? await fail() : await cartOf(visitor);
+        };
+        clicks.push(post(door(OPTIONS, click), guest));
+        await signedIn.promise;
+      }
+      bothSignedIn.resolve();
+      await Promise.all(clicks);
+      const haveBothFailed = failures.every(Boolean);
+      expect([await isOpen(`__Host-sid=${cookie}`), await isOpen(guest)]).toEqual([
+        !haveBothFailed,
+        haveBothFailed,
+      ]);
+    },
+  );
+
   it("that is followed by a sign-out ends both sessions", async ({ expect }) => {
     const { post, guest, isOpen } = await guestWithPen();
     const signOut: Handler = async ({ session }) => {
