@@ -1,9 +1,10 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it, onTestFinished, vi } from "vitest";
 import { unstable_readConfig } from "wrangler";
 import { QUIET_WRANGLER_ENV } from "../../command-support/shell-environment.ts";
 import { createTempDir } from "../../testing/temp-dir.ts";
+import { projectFolder } from "../project/test/project-folder.ts";
 import { upload } from "./upload.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
@@ -23,6 +24,31 @@ describe.for(["wrangler.toml", "examples/shop/wrangler.toml"])("%s", (path) => {
 });
 
 describe("wrangler", () => {
+  it("sets the region of the package's service without writing to its folder", async ({
+    expect,
+  }) => {
+    const folder = createTempDir();
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const PATH = `${join(ROOT, "node_modules/.bin")}:${process.env["PATH"]}`;
+    const shell = { ...QUIET_WRANGLER_ENV, HOME: folder, WRANGLER_LOG: "error", PATH };
+    for (const [name, value] of Object.entries(shell)) vi.stubEnv(name, value);
+    const { dir } = projectFolder({
+      "wrangler.toml": `name = "service"
+main = "worker/index.js"
+compatibility_date = "2026-12-01"
+assets.directory = "console"`,
+      "worker/index.js": "export default { fetch: () => new Response() };",
+      "console/index.html": "",
+    });
+    const before = readdirSync(dir, { recursive: true });
+    const form = join(folder, "form");
+    const args = ["--dry-run", "--outfile", form];
+    const uploaded = upload(dir, { region: "aws:eu-west-1", secrets: null, args });
+    expect(readdirSync(dir, { recursive: true })).toEqual(before);
+    expect(await uploaded).toBe(0);
+    expect(readFileSync(form, "utf8")).toContain("aws:eu-west-1");
+  });
+
   it("uploads secrets byte for byte, even if the shell has variables of the same names", async ({
     expect,
   }) => {

@@ -1,5 +1,12 @@
 /** @module Runs `wrangler deploy` for the service. */
-import { mkdtempDisposableSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdtempDisposableSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
@@ -20,20 +27,30 @@ interface Upload {
 export async function upload(root: string, { region, secrets, args }: Upload): Promise<number> {
   using files = new DisposableStack();
   const options: string[] = [];
+  const createFolder = () => files.use(mkdtempDisposableSync(join(tmpdir(), "deploy-"))).path;
   if (region !== null) {
-    // Wrangler has no flag for placement. The copy is in the same folder, so that relative paths still resolve.
-    const path = join(root, `wrangler.${process.pid}.toml`);
-    writeFileSync(path, configWithPlacement(root, region));
+    // Wrangler has no flag for placement. The copy must be beside the files that it names.
+    const text = configWithPlacement(root, region);
+    const isBuilt = existsSync(join(root, "worker", "index.js"));
+    const folder = isBuilt ? copyBuiltService(root, createFolder()) : root;
+    const path = join(folder, `wrangler.${process.pid}.toml`);
+    writeFileSync(path, text);
     files.defer(() => rmSync(path, { force: true }));
     options.push("--config", path);
   }
   if (secrets !== null) {
-    const folder = files.use(mkdtempDisposableSync(join(tmpdir(), "deploy-")));
-    const path = join(folder.path, "secrets.json");
+    const path = join(createFolder(), "secrets.json");
     writeFileSync(path, JSON.stringify(secrets), { mode: 0o600 });
     options.push("--secrets-file", path);
   }
   return (await runWrangler(root, ["deploy", ...options, ...args], "shown")).code;
+}
+
+/** The package's folder is inside `node_modules`, which may be read-only. */
+function copyBuiltService(root: string, target: string): string {
+  for (const name of ["worker", "console"])
+    cpSync(join(root, name), join(target, name), { recursive: true });
+  return target;
 }
 
 function configWithPlacement(root: string, region: string): string {
