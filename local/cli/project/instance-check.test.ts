@@ -14,7 +14,8 @@ it.for<[string, object, string | undefined]>([
   ["staging", { env: { qa: {} } }, "qa"],
   ["two environments beside a named production", { ...named("shop"), env: { a: {}, b: {} } }, "a"],
   ["the top level beside production", { env: { production: {} } }, undefined],
-  ["staging, which would share main with other apps", { ...named("shop"), env: { qa: {} } }, "qa"],
+  ["staging in a project from init", { ...named("shop-3f9a"), env: { qa: {} } }, "qa"],
+  ["production in a project from init", { ...named("shop-3f9a"), env: { prod: {} } }, "prod"],
   ["an environment that is not declared", named("shop"), "qa"],
 ])("stops %s without an INSTANCE", ([, config, environment], { expect }) => {
   expect(check(config, environment)?.isError).toBe(true);
@@ -23,6 +24,8 @@ it.for<[string, object, string | undefined]>([
 it.for<[string, object, string | undefined]>([
   ["production at the top level", { env: { qa: {} } }, undefined],
   ["production in an environment", { env: { qa: {}, prod: {} } }, "prod"],
+  ["the only user of main", { ...named("dev"), env: { live: {} } }, "live"],
+  ["a production that is not declared", named("shop-3f9a"), "production"],
   ["a top level that alone uses main", { env: { prod: named("shop") } }, undefined],
   ["a value of its own", { env: { qa: named("qa") } }, "qa"],
   ["main, if it is asked for", { env: { qa: named("main") } }, "qa"],
@@ -43,6 +46,11 @@ it("tells a production with another name to keep its value", ({ expect }) => {
   expect(check({ ...named("shop"), env: { live: named("shop") } }, "live")?.fix).toMatch(
     /^Keep it if this is production/,
   );
+});
+
+it("suggests a value that no other app from init has", ({ expect }) => {
+  const config = { ...named("shop-3f9a"), env: { prod: {} } };
+  expect(check(config, "prod")?.fix).toContain('use "shop-3f9a-prod"');
 });
 
 it.for(["main", "preview"])("does not call the instance %s empty", (name, { expect }) => {

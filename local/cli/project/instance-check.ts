@@ -1,4 +1,5 @@
 /** @module Keeps the environments and Previews of a Worker from sharing production's data. */
+import { randomBytes } from "node:crypto";
 import { ALL_CLASSES } from "./app-needs.ts";
 import type { ConfigIssue } from "./config-checks.ts";
 import { asList, asText, valueAt } from "./config-file.ts";
@@ -16,6 +17,15 @@ import {
   workerName,
 } from "./project.ts";
 
+/** `INSTANCE` is part of every Redis key, so it should be short. */
+const INSTANCE_NAME_MAX = 16;
+const RANDOM_SUFFIX = /-[0-9a-f]{4}$/;
+
+/** The name alone would not be unique: many Workers are in a folder called `api`, and are renamed later. */
+export function newInstance(name: string): string {
+  return `${name.slice(0, INSTANCE_NAME_MAX).replace(/-$/, "")}-${randomBytes(2).toString("hex")}`;
+}
+
 /** Production is taken to be the environment with such a name, or else the top level. */
 function findProduction(project: Project): string | undefined {
   return [...environmentNames(project), project.environment].find((name) =>
@@ -24,8 +34,8 @@ function findProduction(project: Project): string | undefined {
 }
 
 /**
- * Only production may leave `INSTANCE` unset. The real production may have any name, so the advice always says first
- * how to keep the data.
+ * Only production, or the only user of `main`, may leave `INSTANCE` unset, and no environment of an app that got its
+ * value from `init`. The real production may have any name, so the advice always says first how to keep the data.
  *
  * @param mayHaveData if true, the user must choose the value, because a new one would hide that data
  */
@@ -36,8 +46,7 @@ export function checkInstance(
   const { environment } = project;
   const declared = environmentNames(project);
   const production = findProduction(project);
-  if (environment === production || usesCf(project) || declaresSecret(project, "INSTANCE"))
-    return null;
+  if (usesCf(project) || declaresSecret(project, "INSTANCE")) return null;
   const valueIn = (name: string | undefined, key = "INSTANCE") =>
     variable({ ...project, environment: name }, key);
   // An environment that is not declared runs with the variables of the top level.
@@ -46,6 +55,19 @@ export function checkInstance(
   const subject = environment === undefined ? "The top level" : `The environment ${environment}`;
   const risk =
     "Environments that share it and a database change each other's data and consume each other's messages.";
+  const path = [...settingPath(project, "vars"), "INSTANCE"];
+  const topLevel = valueIn(undefined) ?? "";
+  if (isDeclared && own === undefined && RANDOM_SUFFIX.test(topLevel)) {
+    const value = `${topLevel}-${environment === "preview" ? "preview-env" : environment}`;
+    return {
+      isError: true,
+      problem: `${subject} does not inherit INSTANCE, so it shares "main" with other apps in its databases.`,
+      fix: mayHaveData
+        ? `Set INSTANCE in env.${environment}.vars. If it already has data, keep that with "main". Otherwise use "${value}".`
+        : [{ path, value }],
+    };
+  }
+  if (environment === production) return null;
   if (own !== undefined) {
     const url = "UPSTASH_REDIS_REST_URL";
     if (own !== valueIn(production) || valueIn(environment, url) !== valueIn(production, url))
@@ -58,14 +80,11 @@ export function checkInstance(
   }
   const present = valueIn(environment) ?? "main";
   const others = [undefined, ...declared].filter((name) => name !== environment);
-  const isShared = others.some((name) => (valueIn(name) ?? "main") === present);
-  // A named environment does not inherit the app's own value, so it would share `main` with other apps.
-  if (!isShared && environment === undefined) return null;
+  if (!others.some((name) => (valueIn(name) ?? "main") === present)) return null;
   const problem = `${subject} does not set INSTANCE. ${risk}`;
   // `main` is the default, and `preview` belongs to Previews.
   const name = environment?.replace(/^(main|preview)$/, "$1-env") ?? "development";
   const value = [valueIn(production), name].filter(Boolean).join("-");
-  const path = [...settingPath(project, "vars"), "INSTANCE"];
   if (!mayHaveData) return { isError: true, problem, fix: [{ path, value }] };
   const place = environment === undefined ? "vars" : `env.${environment}.vars`;
   return {
