@@ -46,7 +46,7 @@ export async function checkService(
     secrets: secrets === null ? MAIN_SECRETS : required,
     requiredSecrets: isTrial ? [] : required,
     isChecked: () => true,
-    trustsShell: true,
+    isStrict: true,
   };
   const results: Result[] = [
     // The service is not deployed as a Preview unless its configuration has settings for one.

@@ -18,8 +18,11 @@ export interface DeployRequirements extends Requirements {
   readonly requiredSecrets: readonly string[];
   /** Whether the Worker reads a variable as a setting of this package, and with the value that is known here. */
   readonly isChecked: (name: string) => boolean;
-  /** Whether a faulty value in the shell stops the deploy. It is not uploaded, and may be meant for something else. */
-  readonly trustsShell: boolean;
+  /**
+   * Whether a mere doubt stops the deploy: a faulty value in the shell, which is not uploaded and may be meant for
+   * something else, or a database that does not respond to this machine.
+   */
+  readonly isStrict: boolean;
 }
 
 export async function checkDeployment(
@@ -39,9 +42,6 @@ export async function checkDeployment(
   const faults = checkValues(settings, needs);
   const each = (subject: string, issues: readonly ConfigIssue[]) =>
     issues.map((issue): Result => [subject, issue]);
-  // A faulty address is not worth a request, and may not be the deployment's at all.
-  const isOffline = args.includes("--dry-run") || faults.length > 0;
-  const databases = isOffline ? [] : redisDatabases(valuesOf(settings));
   return [
     ...Object.entries(CONFIG_CHECKS).map(([name, check]): Result => [name, check(project, needs)]),
     ["environments", mayShareData ? checkInstance(project, { mayHaveData: true }) : null],
@@ -52,6 +52,24 @@ export async function checkDeployment(
     ["secrets", checkSecrets(deployment, needs)],
     ...each("secrets", checkReplacedSecrets(deployment, needs.requiredSecrets)),
     ...each("values", faults),
-    ...each("Redis", await checkDatabases(databases, shell)),
+    ...each("Redis", args.includes("--dry-run") ? [] : await checkRedis(settings, needs, shell)),
   ];
+}
+
+async function checkRedis(
+  deployment: Deployment,
+  { isStrict }: DeployRequirements,
+  shell: NodeJS.ProcessEnv,
+): Promise<ConfigIssue[]> {
+  const check = async (isBinding: boolean) => {
+    const entries = Object.entries(deployment.known).filter(
+      ([, { source }]) => (isStrict || source !== "shell") === isBinding,
+    );
+    const part = { ...deployment, known: Object.fromEntries(entries) };
+    // A faulty address is not worth a request, and may not be the deployment's at all.
+    if (checkValues(part, { isStrict }).length > 0) return [];
+    const issues = await checkDatabases(redisDatabases(valuesOf(part)), shell, { isStrict });
+    return issues.map((issue) => ({ ...issue, isError: issue.isError && isBinding }));
+  };
+  return (await Promise.all([check(true), check(false)])).flat();
 }

@@ -7,6 +7,8 @@ import {
   redisDatabases,
 } from "./redis-account.ts";
 
+const STRICT = { isStrict: true };
+
 async function serve(listener: RequestListener): Promise<string> {
   const server = createServer(listener).listen(0, "127.0.0.1");
   await new Promise((resolve) => server.once("listening", resolve));
@@ -40,12 +42,15 @@ describe("the databases of a deployment", () => {
     const overQuota = await serve((_, response) => {
       response.writeHead(403).end(JSON.stringify({ error: "ERR plan limits for secret" }));
     });
-    const problems = await findUnreachableDatabases([
-      { name: "one", url, token: "right" },
-      { name: "two", url, token: "secret-wrong" },
-      { name: "three", url: hangsUp, token: "secret" },
-      { name: "four", url: overQuota, token: "secret" },
-    ]);
+    const problems = await findUnreachableDatabases(
+      [
+        { name: "one", url, token: "right" },
+        { name: "two", url, token: "secret-wrong" },
+        { name: "three", url: hangsUp, token: "secret" },
+        { name: "four", url: overQuota, token: "secret" },
+      ],
+      STRICT,
+    );
     expect(problems.map(({ problem }) => problem)).toEqual([
       "two does not respond: HTTP 401",
       "three does not respond: it cannot be reached",
@@ -71,10 +76,10 @@ describe("the databases of a deployment", () => {
       { name: "REDIS_SHARDS s", url: "https://one.upstash.io", token: "t" },
     ];
     const account = { email: "me@x.org", apiKey: "k", apiUrl };
-    expect(await databasesWithReadRegions(databases, account)).toMatchObject([
+    expect(await databasesWithReadRegions(databases, account, STRICT)).toMatchObject([
       { problem: "REDIS_NODES a has read regions (us-east-2)" },
     ]);
-    const wrong = await databasesWithReadRegions(databases, { ...account, apiKey: "x" });
+    const wrong = await databasesWithReadRegions(databases, { ...account, apiKey: "x" }, STRICT);
     expect(wrong).toMatchObject([
       { problem: "the Upstash account could not be checked: its API returned HTTP 401" },
     ]);

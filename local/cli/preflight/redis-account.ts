@@ -31,16 +31,22 @@ export function redisDatabases(values: Readonly<Record<string, string>>): readon
   ];
 }
 
+interface Grading {
+  /** Whether a check that gets no answer is an error. Otherwise it is a warning, because this machine may be offline. */
+  readonly isStrict: boolean;
+}
+
 /** @param shell may hold the credentials of the Upstash account */
 export async function checkDatabases(
   databases: readonly RedisDatabase[],
   { UPSTASH_EMAIL: email, UPSTASH_API_KEY: apiKey }: NodeJS.ProcessEnv,
+  grading: Grading,
 ): Promise<ConfigIssue[]> {
   if (databases.length === 0) return [];
   const issues = await Promise.all([
-    findUnreachableDatabases(databases),
+    findUnreachableDatabases(databases, grading),
     checkEviction(databases),
-    email && apiKey ? databasesWithReadRegions(databases, { email, apiKey }) : [],
+    email && apiKey ? databasesWithReadRegions(databases, { email, apiKey }, grading) : [],
   ]);
   return issues.flat();
 }
@@ -48,14 +54,15 @@ export async function checkDatabases(
 /** Reports the databases that do not respond to a PING with their token. */
 export async function findUnreachableDatabases(
   databases: readonly RedisDatabase[],
+  { isStrict }: Grading,
 ): Promise<readonly ConfigIssue[]> {
   const failures = await Promise.all(databases.map(ping));
   return failures.flatMap((failure, index) => {
     const name = databases[index]?.name ?? "";
     const fix = "correct its URL and token, or upgrade its plan if it has reached a limit";
-    return failure === null
-      ? []
-      : [{ isError: true, problem: `${name} does not respond: ${failure}`, fix }];
+    if (failure === null) return [];
+    const isError = isStrict || failure.startsWith("HTTP 401");
+    return [{ isError, problem: `${name} does not respond: ${failure}`, fix }];
   });
 }
 
@@ -83,17 +90,19 @@ export interface Account {
 export async function databasesWithReadRegions(
   databases: readonly RedisDatabase[],
   { email, apiKey, apiUrl = ACCOUNT_API_URL }: Account,
+  { isStrict }: Grading,
 ): Promise<readonly ConfigIssue[]> {
   const response = await fetch(`${apiUrl}/v2/redis/databases`, {
     headers: { authorization: `Basic ${Buffer.from(`${email}:${apiKey}`).toString("base64")}` },
     signal: AbortSignal.timeout(TIMEOUT_MS),
-  });
-  if (!response.ok) {
+  }).catch(() => null);
+  if (!response?.ok) {
+    const reason = response === null ? "cannot be reached" : `returned HTTP ${response.status}`;
     return [
       {
-        isError: true,
-        problem: `the Upstash account could not be checked: its API returned HTTP ${response.status}`,
-        fix: "correct UPSTASH_EMAIL and UPSTASH_API_KEY",
+        isError: isStrict,
+        problem: `the Upstash account could not be checked: its API ${reason}`,
+        fix: "correct UPSTASH_EMAIL and UPSTASH_API_KEY, or unset them to skip this check",
       },
     ];
   }

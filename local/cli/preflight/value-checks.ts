@@ -36,14 +36,14 @@ interface Fault {
 
 export function checkValues(
   deployment: Deployment,
-  { trustsShell }: { readonly trustsShell: boolean },
+  { isStrict }: { readonly isStrict: boolean },
 ): ConfigIssue[] {
   const sourceOf = (name: string) => deployment.known[name]?.source;
   return [malformedValues, oversizedValues, localAddresses, tooFewVoters]
     .flatMap((find) => find(valuesOf(deployment)))
     .filter(({ name }) => !(CONFIG_SETTINGS.includes(name) && sourceOf(name) === "configuration"))
     .map(({ name, problem, fix = correctionHint(deployment, name) }) => ({
-      isError: trustsShell || sourceOf(name) !== "shell",
+      isError: isStrict || sourceOf(name) !== "shell",
       problem,
       fix,
     }));
