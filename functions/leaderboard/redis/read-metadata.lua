@@ -15,7 +15,7 @@ local function read_metadata(board_metadata_key, members, scores)
     for i, stored in ipairs(redis.call('HMGET', KEYS[#KEYS], unpack(members))) do
       local score, text = string.match(stored or '', '^(%S+) (.*)$')
       if score and scores[i] and score - scores[i] == 0 then
-        metadata[i] = text
+        metadata[i] = text ~= '' and text
       end
     end
   end

@@ -86,6 +86,7 @@ export async function sendSubmit(
       ...rankings.map(({ id }) => keys.ranking(id)),
       ...(board.rankMode === "dense" ? rankings.map(({ id }) => keys.scores(id)) : []),
       ...rankings.map(({ id }) => keys.metadataOf(id)),
+      ...call.otherRankingIds.flatMap((id) => [keys.ranking(id), keys.metadataOf(id)]),
     ],
     [
       board.text,

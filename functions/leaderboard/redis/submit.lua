@@ -6,8 +6,8 @@
 -- KEYS[3]     metadata (hash): each member's metadata
 -- KEYS[4]     members (hash): each member's scores and tiebreakers
 -- KEYS[5]     sequence (string): the last reserved tiebreaker
--- KEYS[6..]   rankings: all-time, then the windows. With dense ranks, the scores of each ranking follow. Last,
---             the metadata of each
+-- KEYS[6..]   rankings: all-time, then the windows. With dense ranks, the scores of each ranking follow. Then
+--             the metadata of each. Last, for each id in ARGV[12]: the ranking and its metadata
 -- ARGV[1]     board config as cached by the Worker, or a placeholder if it has none (a guess, see adopt-board.lua)
 -- ARGV[2]     expires_at_ms: deadline after which the call is rejected
 -- ARGV[3]     result_until_ms: when the stored result expires
@@ -44,7 +44,13 @@
 local function decode_submit()
   local rank_mode = ARGV[10]
   local keys = { unpack(KEYS, 6) }
-  local ranking_count = #keys / (rank_mode == 'dense' and 3 or 2)
+  local other_rankings = {}
+  local last_key = #keys - 2 * select(2, string.gsub(ARGV[12], '%S+', ''))
+  for id in string.gmatch(ARGV[12], '%S+') do
+    local at = last_key + 2 * #other_rankings
+    table.insert(other_rankings, { id = id, key = keys[at + 1], metadata_key = keys[at + 2] })
+  end
+  local ranking_count = last_key / (rank_mode == 'dense' and 3 or 2)
   local first_submission = 14 + 2 * ranking_count
   local rankings = {}
   for id, expires_at_ms in tuples(2, ARGV, 14, first_submission - 1) do
@@ -53,7 +59,7 @@ local function decode_submit()
       id = id,
       key = keys[i],
       scores_key = rank_mode == 'dense' and keys[ranking_count + i] or nil,
-      metadata_key = keys[#keys - ranking_count + i],
+      metadata_key = keys[last_key - ranking_count + i],
       expires_at_ms = expires_at_ms,
     }
   end
@@ -85,8 +91,10 @@ local function decode_submit()
     retained_ids = ARGV[12],
     order = ARGV[13],
     rankings = rankings,
+    other_rankings = other_rankings,
     submissions = submissions,
     board_metadata = {},
+    replaced_members = {},
     undo_log = {},
   }
 end
@@ -154,7 +162,7 @@ return all_or_nothing(submit, function()
     apply_moves(submit, places, member, moves)
     total = total + (previous and 0 or 1)
     local score = member.scores[all_time.id]
-    plan_metadata(submit, submission, member, moves)
+    plan_metadata(submit, submission, member, moves, previous)
     results[n] = format_result(submit, previous, score, read_rank(submit, all_time, member), total)
   end
 
@@ -162,6 +170,6 @@ return all_or_nothing(submit, function()
   -- even on a store that aborts the whole script when it rejects a write.
   local result = 'done ' .. submit.order .. ' ' .. table.concat(results, ';')
   local reply = store_result(submit, result, submit.result_until_ms)
-  store_metadata(submit)
+  store_metadata(submit, now)
   return reply
 end)

@@ -6,7 +6,7 @@ import { deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { removeMember, setMetadata } from "../members.ts";
 import { readAround, readRange } from "../read-ranking.ts";
 import { restoreScores } from "../restore-scores.ts";
-import { getPeriod, toDay } from "../time-windows.ts";
+import { getPeriod, getPreviousPeriod, toDay } from "../time-windows.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
 import { storedKeys } from "./stored-keys.ts";
@@ -158,5 +158,42 @@ describe("the metadata of a window's score", () => {
     await redis.command(["HSET", keys.metadata, "ann", '"Ann"']);
     await submit(board, [["bob", 3]], { metadata: '"Bob"' });
     expect(await shown(board, MONTHLY)).toEqual(['1 ann 5 "Ann"', '2 bob 3 "Bob"']);
+  });
+
+  it("does not become that of a later run if it had none of its own", async ({ expect }) => {
+    const lastMonth = getPreviousPeriod("monthly", toDay(Date.now()));
+    const previous = windowed("monthly", "previous");
+    for (const tie of TIES) {
+      for (const mode of ["best", "set"] as const) {
+        const board = await newBoard({ tie, mode, windows: ["monthly"] });
+        const scores = ["ann", "bob"].map((member) => ({ member, score: 5, metadata: null }));
+        for (const period of [null, { window: "monthly", endsAtMs: lastMonth.endsAtMs } as const])
+          await restoreScores(fixture.request(), board, scores, period);
+        // 0.17.0 stored one value for each member.
+        await fixture.inspect().command(["HSET", fixture.keys(board).metadata, "ann", '"old"']);
+        const before = await shown(board, previous);
+        expect(before).toContainEqual(expect.stringContaining('ann 5 "old"'));
+        for (const score of [8, 9]) {
+          const runs = scores.map(({ member }): [string, number] => [member, score]);
+          await submit(board, runs, { metadata: `"run ${score}"` });
+          expect(await shown(board, previous), `${tie} ${mode}`).toEqual(before);
+        }
+        expect(await ttlsOf(board)).toContainEqual(
+          expect.closeTo(lastMonth.expiresAtMs - Date.now(), -5),
+        );
+        await rename(board, "ann", "Ann");
+        expect(await shown(board, previous)).toContainEqual(expect.stringContaining('ann 5 "Ann"'));
+      }
+    }
+  });
+
+  it("stays when the all-time score is corrected with other metadata", async ({ expect }) => {
+    const board = await newBoard({ mode: "best", windows: ["monthly"] });
+    await submit(board, [["ann", 5]]);
+    await restore(board, 2, null, false);
+    await submit(board, [["ann", 3]], { metadata: '"later"' });
+    await restore(board, 6, null);
+    await restore(board, 4, '"corrected"', false);
+    expect(await shown(board, MONTHLY)).toEqual(["1 ann 6 "]);
   });
 });

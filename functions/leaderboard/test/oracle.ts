@@ -11,8 +11,8 @@ export interface OracleEntry {
   readonly score: number;
   /** Counts changes on the whole board. */
   readonly changedAt: number;
-  /** The metadata that came with this score, in a window. */
-  metadata?: string | undefined;
+  /** This score's own metadata, in a window. If undefined, it shows the all-time metadata. */
+  metadata?: string | null | undefined;
 }
 
 export interface OracleRank {
@@ -67,8 +67,10 @@ export function createOracle(definition: BoardDefinition) {
   };
 
   return {
-    metadataIn: (id: string, member: string) =>
-      ranking(id).get(member)?.metadata ?? metadata.get(member) ?? null,
+    metadataIn(id: string, member: string) {
+      const own = ranking(id).get(member)?.metadata;
+      return own === undefined ? (metadata.get(member) ?? null) : own;
+    },
     setMetadata(member: string, text: string) {
       metadata.set(member, text);
       for (const entries of rankings.values()) delete entries.get(member)?.metadata;
@@ -93,7 +95,14 @@ export function createOracle(definition: BoardDefinition) {
           definition.mode === "set" || (definition.mode === "best" && score_ !== old);
         if (entry && id !== "all" && isOwnRun && text !== null) entry.metadata = text;
       }
-      if (applied && text !== null) metadata.set(member, text);
+      if (applied && text !== null) {
+        for (const [id, entries] of definition.mode === "increment" ? [] : rankings) {
+          const entry = entries.get(member);
+          if (id !== "all" && entry && entry.metadata === undefined)
+            entry.metadata = metadata.get(member) ?? null;
+        }
+        metadata.set(member, text);
+      }
       return {
         applied,
         previous,
