@@ -17,7 +17,15 @@ it.for<[type: string, stored: string, result: unknown, written: unknown]>([
   ["text/plain", "ann", ["ann"], '["ann"]'],
   ["text/plain", "[1]", "[2]", '"[2]"'],
   [BYTES_TYPE, "[1]", Uint8Array.of(1), Uint8Array.of(1)],
-  [JSON_TYPE, `[${ID},-${ID}]`, [1, -ROUNDED, { id: ROUNDED }], `[1,-${ID},{"id":${ID}}]`],
+  [JSON_TYPE, `[${ID},-${ID}]`, [1, -ROUNDED, ROUNDED], `[1,-${ID},${ID}]`],
+  [JSON_TYPE, `{"\\u0061" : {"b":"}"}, "c":${ID}}`, { c: ROUNDED }, `{"c":${ID}}`],
+  [JSON_TYPE, `{"\\u0061" : [{"b":${ID}}]}`, { a: [1, { b: ROUNDED }] }, `{"a":[1,{"b":${ID}}]}`],
+  [
+    JSON_TYPE,
+    `{"a":${ID},"b":${ROUNDED}}`,
+    { b: ROUNDED, a: ROUNDED },
+    `{"b":${ROUNDED},"a":${ID}}`,
+  ],
   [JSON_TYPE, `[${ID}000001]`, [Number(`${ID}000001`)], `[${ID}000001]`],
   [JSON_TYPE, `[${ID},"${ROUNDED}"]`, [`${ROUNDED}`, ROUNDED], `["${ROUNDED}",${ID}]`],
   [JSON_TYPE, `["${ID}"]`, [ROUNDED], `[${ROUNDED}]`],
@@ -35,6 +43,11 @@ it.for<[type: string, stored: string, result: unknown, error: string]>([
   [JSON_TYPE, `{"id":${ID}}`, { id: `user:${ROUNDED}` }, "rounded copy"],
   [JSON_TYPE, `[${ID},76561198000000002]`, [ROUNDED], "rounded copy"],
   [JSON_TYPE, `[${ROUNDED},${ID}]`, [ROUNDED], "rounded copy"],
+  [JSON_TYPE, `{"id":${ID}123}`, { id: `${BigInt(Number(`${ID}123`))}` }, "rounded copy"],
+  [JSON_TYPE, `{"id":${ID}}`, { id: ROUNDED.toString(16) }, "rounded copy"],
+  [JSON_TYPE, `{"id":${ID}}`, { id: ROUNDED, other: ROUNDED }, "rounded copy"],
+  [JSON_TYPE, `{"id":${ID}}`, { other: { id: ROUNDED } }, "rounded copy"],
+  [JSON_TYPE, `[${ID}]`, [ROUNDED, ROUNDED], "rounded copy"],
 ])("does not replace %s %s with %j", ([type, stored, result, error], { expect }) => {
   expect(() => replace(type, stored, result)).toThrow(error);
 });

@@ -16,8 +16,8 @@ import {
 
 /** A JSON number without its sign. */
 const NUMBER = /\d+(?:\.\d+)?(?:e[+-]?\d+)?/gi;
-/** Backtracking is harmless because it runs only on valid JSON, in which every string ends. */
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|\d+(?:\.\d+)?(?:e[+-]?\d+)?/gi;
+/** A string or key, a number or a brace. Backtracking is harmless because it runs only on valid JSON, in which every string ends. */
+const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|\d+(?:\.\d+)?(?:e[+-]?\d+)?|[{}]/gi;
 
 /**
  * Returns what to write in place of `current`: the result of `change`, with the exact digits of the long IDs that it kept.
@@ -41,23 +41,63 @@ export function checkReplacement(current: Content, next: Content): Content {
 }
 
 function withExactIds(json: string, original: string): string {
-  /** The numbers of the original, by the form in which `JSON.stringify` writes them. */
-  const sources = new Map<string, Set<string>>();
-  for (const [token] of original.matchAll(STRING_OR_NUMBER)) {
-    if (token.startsWith('"') || Number(token) <= Number.MAX_SAFE_INTEGER) continue;
-    const rounded = `${Number(token)}`;
-    sources.set(rounded, (sources.get(rounded) ?? new Set<string>()).add(token));
-  }
-  const ids = new Map([...sources].filter(([, tokens]) => [...tokens].some(isLongId)));
-  if (ids.size === 0) return json;
-  const originalDigits = new Set(original.match(NUMBER));
-  const isRoundedId = (digits: string) => ids.has(digits) && !originalDigits.has(digits);
-  return json.replace(STRING_OR_NUMBER, (token) => {
-    const [exact = token, ...lookalikes] = ids.get(token) ?? [];
-    const inString = token.startsWith('"') ? token.match(NUMBER)?.find(isRoundedId) : undefined;
-    if (lookalikes.length === 0 && inString === undefined) return exact;
-    throw new TypeError(
-      `update would write ${inString ?? token}, which is a rounded copy of a longer ID in this value. Read the exact JSON with kv.request, and use set to store such IDs as strings.`,
-    );
+  /** The large numbers of the original, by their field and the form in which `JSON.stringify` writes them. */
+  const sources = new Map<string, string[]>();
+  const roundedIds = new Set<number>();
+  mapTokens(original, (token, field) => {
+    const rounded = Number(token);
+    if (!(rounded > Number.MAX_SAFE_INTEGER)) return token;
+    const tokens = sources.get(`${field}:${rounded}`) ?? [];
+    tokens.push(token);
+    sources.set(`${field}:${rounded}`, tokens);
+    if (isLongId(token) && Number.isFinite(rounded)) roundedIds.add(rounded);
+    return token;
   });
+  if (roundedIds.size === 0) return json;
+  const spellings = new Set([...roundedIds].flatMap(spell));
+  const originalWords = new Set(words(original));
+  return mapTokens(json, (token, field) => {
+    if (!token.startsWith('"') && roundedIds.has(Number(token)) && token === `${Number(token)}`) {
+      // In any other field, or once more than before, it could as well be a number of the caller's own.
+      const tokens = sources.get(`${field}:${token}`) ?? [];
+      const exact = tokens.pop();
+      if (exact !== undefined && tokens.every((other) => other === exact)) return exact;
+      throw roundedCopyError(token);
+    }
+    const copy = words(token).find((word) => spellings.has(word) && !originalWords.has(word));
+    if (copy !== undefined) throw roundedCopyError(copy);
+    return token;
+  });
+}
+
+/** Replaces each string and unsigned number. Its `field` is the path of keys that leads to it, without array indexes. */
+function mapTokens(json: string, replace: (token: string, field: string) => string): string {
+  const keys: unknown[] = [];
+  return json.replace(TOKEN, (token, text: string | undefined, colon: string | undefined) => {
+    if (token === "{") keys.push("");
+    else if (token === "}") keys.pop();
+    else {
+      if (text && colon) keys.splice(-1, 1, tryParseJson(text));
+      return replace(token, JSON.stringify(keys));
+    }
+    return token;
+  });
+}
+
+/** The usual ways to turn a number into a string. */
+function spell(integer: number): string[] {
+  return [10, 16, 36].flatMap((radix) => [
+    integer.toString(radix),
+    BigInt(integer).toString(radix),
+  ]);
+}
+
+function words(text: string): string[] {
+  return [...(text.match(NUMBER) ?? []), ...(text.match(/[\da-z]+/g) ?? [])];
+}
+
+function roundedCopyError(copy: string): TypeError {
+  return new TypeError(
+    `update would write ${copy}, which looks like a rounded copy of a longer ID in this value. Read the exact JSON with kv.request, and use set to store such IDs as strings.`,
+  );
 }
