@@ -302,14 +302,12 @@ describe("a paused group", () => {
   const sent = { kind: "sent", of: group.of, atMs: 9 } as const;
   const gauge = ["group_paused", { tenant: "main", topic: "orders", group: "mails" }, 1];
 
-  it("counts as stopped if it has only inherited the pause, whatever its polls say", ({
-    expect,
-  }) => {
+  it("counts as stopped if it has only inherited the pause", ({ expect }) => {
     const { note, stopped } = hub();
-    const polled = (atMs: number) => ({ ...seen(true, atMs), isFromPoll: true }) as const;
-    note(0, polled(3), { ...seen(true, 2), isInherited: true }, polled(4));
+    const inherited = (atMs: number) => ({ ...seen(true, atMs), isInherited: true }) as const;
+    note(0, inherited(2));
     expect(stopped(1)).toEqual(["mails"]);
-    note(2, seen(true, 5), polled(6));
+    note(2, seen(true, 5), inherited(4));
     expect(stopped(3)).toEqual([]);
   });
 

@@ -4,6 +4,7 @@ import { env } from "cloudflare:workers";
 import { describe, it } from "vitest";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { inOtherIsolate } from "../../../../shared/testing/other-isolate.ts";
+import { monitoring } from "../../../monitoring/index.ts";
 import type { HandlerOptions } from "../../consumers/handler-types.ts";
 import { PermanentError } from "../../consumers/index.ts";
 import { call, collectLog, createConsumedTopic, redeclare, redis, until } from "./fixture.ts";
@@ -110,6 +111,42 @@ describe("a renamed handler", () => {
     expect(logged.join()).toContain("is paused, because it has replaced a, b");
     await app.topic.group("c").resume();
     await expect.poll(() => app.handled["c"]).toEqual(["only a", "new"]);
+  });
+
+  it("raises the alert for an inherited pause, until it is paused by name", async ({ expect }) => {
+    const app = createApp();
+    const routes = monitoring({ caller: () => ({ scopes: ["operator:read"] }) });
+    const alert = `{cause="consumer_stopped",tenant="test",topic="${app.name}",group="b"} 1`;
+    const scrape = async () => (await routes.request("/metrics", {}, env)).text();
+    // A scrape may probe the topic and find the pause itself, but the next few minutes' scrapes do not.
+    await scrape();
+    await app.deploy({ a: {} });
+    await app.send("first");
+    await scrape();
+    await app.topic.group("a").pause();
+    await app.deploy({ b: {} });
+    await app.send("waits");
+    await app.retired("a");
+    await until(async () => (await scrape()).includes(alert));
+    await app.topic.group("b").pause();
+    await until(async () => !(await scrape()).includes(alert));
+    expect(app.handled["b"]).toEqual([]);
+  });
+
+  it("is paused by its old name only once that is back in the code", async ({ expect }) => {
+    const app = createApp();
+    for (const group of ["a", "b"]) {
+      await app.deploy({ [group]: {} });
+      await app.send(group);
+    }
+    await app.retired("a");
+    const old = app.topic.group("a");
+    await expect(old.pause()).rejects.toMatchObject({ code: "no_such_group" });
+    await expect(old.resume()).rejects.toMatchObject({ code: "no_such_group" });
+    await app.deploy({ a: {} });
+    await old.pause();
+    await app.send("waits");
+    expect(await app.statsOf("a")).toMatchObject({ lag: 1, pausedAt: expect.any(Number) });
   });
 
   it("gets the dead letters that are redriven under the old name", async ({ expect }) => {
