@@ -99,7 +99,8 @@ if recorded then
       local others = string.match(redis.call('HGET', user_key, 'o:' .. recorded_id) or '0', '^%d+')
       redis.pcall('HSET', user_key, 'o:' .. recorded_id, string.format('%.0f 0 0 -', others + 1))
     end
-    return { 'result', recorded_nonce, result, 1, {}, replaces }
+    -- Only an adoption is certain to come with the cookie that the first request had.
+    return { 'result', recorded_nonce, result, 1, {}, is_adopted and replaces or '' }
   end
 end
 if now > expires_at_ms then

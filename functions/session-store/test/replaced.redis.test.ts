@@ -2,6 +2,7 @@
 import { describe, inject, it } from "vitest";
 import { stoppedTime } from "../../../local/testing/faults/stopped-time.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { createSession } from "../create.ts";
 import { SESSIONS_MAX } from "../lifetime-policy.ts";
 import { newUser } from "./browser.ts";
 import { createCalls } from "./calls.ts";
@@ -100,6 +101,22 @@ describe("a replaced session", () => {
     ])) as string[];
     const sizes = await redis.command(["HMGET", key, "m:bytes", "m:skus", "m:adopted"]);
     expect(sizes).toEqual(["12", "3", null]);
+  });
+
+  it("is not whichever session a replayed sign-in comes with", async ({ expect }) => {
+    const { signIn, isValid, opened, fixture } = open();
+    const first = { userId: "ann", idempotencyKey: "phone" };
+    const [phone, laptop] = [await signIn(first), await signIn({ userId: "ann" })];
+    for (const cookie of [phone, laptop]) {
+      const options = { ...first, tenant: opened(phone).tenant, data: [], device: null };
+      const replayed = await createSession(fixture.request(), {
+        ...options,
+        replaces: opened(cookie),
+      });
+      expect(replayed).toMatchObject({ isReplay: true, cookie: phone });
+    }
+    await fixture.settled();
+    expect([await isValid(phone), await isValid(laptop)]).toEqual([true, true]);
   });
 
   it("is neither listed nor counted beside its successor", async ({ expect }) => {
