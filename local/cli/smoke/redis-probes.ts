@@ -74,7 +74,54 @@ const SCRIPTS: readonly (readonly [name: string, expected: string, lua: string])
     local read = redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'COUNT', 1, 'STREAMS', KEYS[1], '>')[1]
     return { tostring(read[1] == KEYS[1]), read[2][1][1], read[2][1][2][2] }`,
   ],
-  // The next five probes have the commands that only a repair, a rename or a rare failure sends.
+  // Some commands run only in a repair, a rename or a rare failure, so these probes try all that the patterns use.
+  [
+    "strings",
+    "OK,3,3,1,3",
+    `redis.call('SET', KEYS[1], 5, 'NX')
+    return { redis.call('SET', KEYS[1], 4, 'XX', 'KEEPTTL').ok, redis.call('DECRBY', KEYS[1], 1),
+      redis.call('MGET', KEYS[1])[1], redis.call('EXISTS', KEYS[1]), redis.call('GETDEL', KEYS[1]) }`,
+  ],
+  [
+    "expiry",
+    "0,1,1,-1,1",
+    `local later = string.format('%.0f', redis.call('TIME')[1] * 1000 + 60000)
+    redis.call('SET', KEYS[1], 'x', 'PXAT', later)
+    return { redis.call('PEXPIREAT', KEYS[1], later, 'GT'), redis.call('PEXPIRE', KEYS[1], 60000),
+      redis.call('PERSIST', KEYS[1]), redis.call('PTTL', KEYS[1]), redis.call('UNLINK', KEYS[1]) }`,
+  ],
+  [
+    "hashes",
+    "2,1,2,2,a,2,a,1,1",
+    `return { redis.call('HINCRBY', KEYS[1], 'a', 2), redis.call('HEXISTS', KEYS[1], 'a'),
+      redis.call('HGET', KEYS[1], 'a'), redis.call('HMGET', KEYS[1], 'a'), redis.call('HGETALL', KEYS[1]),
+      redis.call('HKEYS', KEYS[1]), redis.call('HLEN', KEYS[1]), redis.call('HDEL', KEYS[1], 'a') }`,
+  ],
+  [
+    "sets",
+    "1,a,1,1,0,1",
+    `return { redis.call('SADD', KEYS[1], 'a'), redis.call('SMEMBERS', KEYS[1]), redis.call('SCARD', KEYS[1]),
+      redis.call('SMISMEMBER', KEYS[1], 'a', 'b'), redis.call('SREM', KEYS[1], 'a') }`,
+  ],
+  [
+    "sorted sets",
+    "2,2,1,1,1,b,a,1,1",
+    `redis.call('ZADD', KEYS[1], 1, 'a', 1, 'b')
+    return { redis.call('ZCARD', KEYS[1]), redis.call('ZCOUNT', KEYS[1], 1, 1), redis.call('ZSCORE', KEYS[1], 'a'),
+      redis.call('ZMSCORE', KEYS[1], 'a'), redis.call('ZRANK', KEYS[1], 'b'),
+      redis.call('ZRANGEBYLEX', KEYS[1], '(a', '+'), redis.call('ZRANGE', KEYS[1], 1, 1, 'BYSCORE', 'LIMIT', 0, 1),
+      redis.call('ZREM', KEYS[1], 'a'), redis.call('ZREMRANGEBYSCORE', KEYS[1], 1, 1) }`,
+  ],
+  [
+    "streams",
+    "1,1-1,1-1,1,0,1,1",
+    `redis.call('XGROUP', 'CREATE', KEYS[1], 'g', '0', 'MKSTREAM')
+    redis.call('XADD', KEYS[1], '1-1', 'f', '')
+    return { redis.call('XLEN', KEYS[1]), redis.call('XRANGE', KEYS[1], '-', '+')[1][1],
+      redis.call('XREAD', 'STREAMS', KEYS[1], '0')[1][2][1][1], #redis.call('XINFO', 'GROUPS', KEYS[1]),
+      redis.call('XACK', KEYS[1], 'g', '1-1'), redis.call('XTRIM', KEYS[1], 'MINID', '2-0'),
+      redis.call('XGROUP', 'DESTROY', KEYS[1], 'g') }`,
+  ],
   [
     "XCLAIM with FORCE",
     "1-1,c,2",
@@ -103,7 +150,6 @@ const SCRIPTS: readonly (readonly [name: string, expected: string, lua: string])
     `redis.call('HSET', KEYS[1], 'a 1', 'x', 'b 1', 'y')
     return redis.call('HSCAN', KEYS[1], 0, 'MATCH', 'a *', 'COUNT', 10)`,
   ],
-  ["SMEMBERS", "a", "redis.call('SADD', KEYS[1], 'a') return redis.call('SMEMBERS', KEYS[1])"],
   [
     "ZRANGEBYSCORE",
     "b,2",

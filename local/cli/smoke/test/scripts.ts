@@ -65,8 +65,8 @@ export function scriptsMissingFrom(sources: readonly string[]): readonly string[
   });
 }
 
-/** `BUSYGROUP` is an error code. `REPLICAOF` would detach a replica, and a failover works without it. */
-const NOT_PROBED = new Set(["BUSYGROUP", "REPLICAOF"]);
+/** `BUSYGROUP` is an error code, and `UTC` a time zone. `REPLICAOF` would detach a replica, and a failover works without it. */
+const NOT_PROBED = new Set(["BUSYGROUP", "REPLICAOF", "UTC"]);
 
 /** Lists the Redis commands and their keywords, such as `XCLAIM` and `FORCE`, that the scripts and the Worker send. */
 export function redisKeywords(): readonly string[] {
