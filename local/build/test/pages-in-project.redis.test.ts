@@ -194,7 +194,8 @@ it("sells credits to the holders of API keys", async () => {
 const TOPICS: Readonly<Record<string, string>> = {
   "external-consumers": "videos: { id: string; name: string };",
   "failed-messages": `invitations: { id: string }; texts: unknown; newsletters: unknown;
-    "follow-ups": { id: string; userId: string }; shipments: { orderId: string };`,
+    "follow-ups": { id: string; userId: string }; shipments: { orderId: string };
+    alerts: { devices: string[] };`,
   "manage-queues": "appointments: string;",
   queues: `checkouts: { id: string; item: string }; registrations: { userId: string }; tracking: string;
     photos: { file: string }; "page-views": { id: string; path: string }; clicks: { page: string };`,
