@@ -248,7 +248,7 @@ describe("a deployment with data in every pattern", () => {
     };
     // After each poll, the topic's monitor checks once whether its consumer has died. It trims once an hour.
     const { xinfo, xlen, xtrim, ...others } = between;
-    expect(others).toEqual({ hgetall: TURNS, evalsha: 4, hget: 4, time: 4, xrange: 16 });
+    expect(others).toEqual({ hgetall: TURNS + 4, evalsha: 4, time: 4, xrange: 16 });
     // These depend on the partitions that the messages happened to go to.
     expect(Math.max(xinfo ?? 0, xlen ?? 0, xtrim ?? 0)).toBeLessThanOrEqual(TURNS / 2);
     for (const [name, most] of Object.entries(DAY_MAX)) {

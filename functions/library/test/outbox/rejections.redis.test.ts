@@ -21,7 +21,6 @@ describe("a batch with messages", () => {
     ["no topic", [{ payload: 1 }]],
     ["an empty topic", [{ ...valid, topic: "" }]],
     ["an empty key", [{ ...valid, key: "" }]],
-    ["an unknown field", [{ ...valid, delay: 5 }]],
     ["two due times", [{ ...valid, delayMs: 1, deliverAt: new Date() }]],
     ["a due time in two years", [{ ...valid, deliverAt: Date.now() + 730 * DAY_MS }]],
     ["a due time in seconds", [{ ...valid, deliverAt: 1_800_000_000 }]],
@@ -32,6 +31,13 @@ describe("a batch with messages", () => {
     await expect(db.batch(ROW, { send: send as BatchMessage[] })).rejects.toMatchObject({
       code: expect.stringMatching(/^bad_(?:body|name|query)$/),
     });
+    expect(await db.get("row")).toBeNull();
+  });
+
+  it("is a mistake of the program if a message has an unknown field", async () => {
+    const { db } = app.openStore();
+    const send = [{ ...valid, delay: 5 }];
+    await expect(db.batch(ROW, { send })).rejects.toMatchObject({ code: "usage_error" });
     expect(await db.get("row")).toBeNull();
   });
 
