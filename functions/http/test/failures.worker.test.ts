@@ -87,7 +87,7 @@ describe("a failure", () => {
       retryAfterMs: 60_000,
     });
     expect(await told("QUOTA", "pg-refused")).toMatchObject({
-      detail: expect.stringContaining("Upgrade the plan in the Neon console"),
+      detail: expect.stringContaining("Raise the limit or upgrade the plan in the Neon console"),
       overQuota: true,
       retryable: false,
       retryAfterMs: 60_000,
