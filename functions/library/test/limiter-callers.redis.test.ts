@@ -66,6 +66,16 @@ function appBehindCheck(...middleware: MiddlewareHandler[]) {
   };
 }
 
+it("upstashRateLimit keeps its counters when it gets the tenant main", async () => {
+  const [env, options] = [newEnv(), { prefix: crypto.randomUUID(), user: () => "ann" }];
+  const status = async (more: object, variables: object) => {
+    const app = new Hono().use(LIMITERS.upstashRateLimit({ ...options, ...more }));
+    return (await app.get("/", (c) => c.text("served")).request(ORIGIN, {}, variables)).status;
+  };
+  expect(await status({}, env)).toBe(200);
+  expect(await status({ tenant: () => "main" }, { ...env, MULTI_TENANT: "true" })).toBe(429);
+});
+
 describe.for(Object.entries(LIMITERS))("%s", ([, limiter]) => {
   it.for(["user", "apiKey"])("counts each %s in the tenant of the check", async (option) => {
     const { statuses } = appBehindCheck(limiter({ [option]: fromHeader }));

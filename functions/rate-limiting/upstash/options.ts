@@ -47,8 +47,8 @@ export interface MiddlewareOptions<E extends Env> extends CallerOptions<E> {
    */
   readonly cost?: (c: Context<E>) => number | Promise<number>;
   /**
-   * Returns the tenant in which this request is counted, as in `rateLimit`. The SDK's identifier is then `TENANT/ID`. It
-   * needs the variable `MULTI_TENANT`, with which a limit by `user` must name a tenant, or inherit that of a `session()`.
+   * Returns the tenant in which this request is counted, as in `rateLimit`. The SDK's identifier is then `TENANT/ID`,
+   * except in `main`. It needs the variable `MULTI_TENANT`, with which a limit by `user` must name a tenant, or inherit that of a `session()`.
    */
   readonly tenant?: (
     c: Context<E>,
