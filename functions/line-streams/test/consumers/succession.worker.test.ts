@@ -127,9 +127,15 @@ describe("a renamed handler", () => {
     await app.deploy({ b: {} });
     await app.send("waits");
     await app.retired("a");
-    await until(async () => (await scrape()).includes(alert));
+    // A deploy aborts objects, and with them a delivery of signals to the hub. Each further send reports the pause again.
+    const isAlerting = async () => {
+      await app.send("more");
+      return (await scrape()).includes(alert);
+    };
+    const patience = { timeout: 60_000, interval: 500 };
+    await expect.poll(isAlerting, patience).toBe(true);
     await app.topic.group("b").pause();
-    await until(async () => !(await scrape()).includes(alert));
+    await expect.poll(isAlerting, patience).toBe(false);
     expect(app.handled["b"]).toEqual([]);
   });
 
