@@ -76,6 +76,13 @@ it("upstashRateLimit keeps its counters when it gets the tenant main", async () 
   expect(await status({ tenant: () => "main" }, { ...env, MULTI_TENANT: "true" })).toBe(429);
 });
 
+it("upstashRateLimit does not take a user of main for another tenant's", async () => {
+  const tenant = (c: Context) => c.req.header("Tenant");
+  const { statuses } = appBehindCheck(LIMITERS.upstashRateLimit({ user: fromHeader, tenant }));
+  expect(await statuses(["main"], { Caller: "north/1" })).toEqual([200]);
+  expect(await statuses(["north"], { Caller: "1" })).toEqual([200]);
+});
+
 describe.for(Object.entries(LIMITERS))("%s", ([, limiter]) => {
   it.for(["user", "apiKey"])("counts each %s in the tenant of the check", async (option) => {
     const { statuses } = appBehindCheck(limiter({ [option]: fromHeader }));
