@@ -168,7 +168,7 @@ const items: Rows<Kv["items"], "typed" | "update"> = {
   typed: [],
 };
 
-const put = record<BatchPut>({ key, value, ttlMs: ms, ...CONDITIONS });
+const put = record<BatchPut>({ key, value, ttlMs: ms, timer: setting(null), ...CONDITIONS });
 const guardedKey = record<BatchKey>({ key, ...CONDITIONS });
 
 const store: Rows<Store, "destroy"> = {
@@ -185,6 +185,7 @@ const store: Rows<Store, "destroy"> = {
       send: optionalList(record<BatchMessage>({ topic: key, payload: value, ...MESSAGE })),
     }),
   ],
+  transaction: [result, options({ ...CALL, ...HELD })],
   clear: [options({ ...PAGE, prefix: key, maxPages: amount })],
   destroy: [options({ ...CALL, dropMessages: setting(true) })],
 };
