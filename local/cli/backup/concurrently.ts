@@ -2,10 +2,22 @@
 
 /** How many stores are exported or restored at a time. */
 export const STORE_CONCURRENCY = 8;
-/** How many tenants are exported at a time. */
+/** How many tenants are exported or restored at a time. */
 export const TENANT_CONCURRENCY = 8;
 /** How many boards are exported or imported at a time, across all tenants. */
 export const BOARD_CONCURRENCY = 16;
+
+/** Above this many records, one file of a Redis or Postgres pattern is load enough for its database. */
+const SMALL_FILE_RECORDS_MAX = 1_000;
+
+/** How many of one pattern's files are restored at a time. */
+export function restoreConcurrency(
+  files: readonly { readonly pattern: string; readonly records: number }[],
+): number {
+  if (files[0]?.pattern === "bloom-sstable") return STORE_CONCURRENCY;
+  const large = files.filter(({ records }) => records > SMALL_FILE_RECORDS_MAX);
+  return large.length > 1 ? 1 : TENANT_CONCURRENCY;
+}
 
 /** Runs `work` once a slot is free. */
 export type InSlot = <Result>(work: () => Promise<Result>) => Promise<Result>;
