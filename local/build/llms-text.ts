@@ -38,7 +38,13 @@ const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly stri
   ],
   "quorum-consistency": [],
   "sharding-replica": [],
-  "bloom-sstable": ["patterns/bloom-sstable/methods.ts", "patterns/bloom-sstable/clear-keys.ts"],
+  "bloom-sstable": [
+    "patterns/bloom-sstable/methods.ts",
+    "patterns/bloom-sstable/increment.ts",
+    "patterns/bloom-sstable/batch.ts",
+    "patterns/bloom-sstable/transaction.ts",
+    "patterns/bloom-sstable/clear-keys.ts",
+  ],
 };
 
 /** The entry points that a Worker and its tests import besides `kv`: their main exports, and the files that declare them. */
