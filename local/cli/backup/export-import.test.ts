@@ -745,6 +745,8 @@ describe("replacing stores", () => {
     expect(stderr).not.toContain("empty");
     expect(await added()).toEqual([null, 5, 5]);
     expect(readdirSync(fileOf("one.replaced-1/one/bloom-sstable"))).toHaveLength(1);
+    for (const folder of ["one", "one.replaced-1"])
+      expect(readdirSync(fileOf(folder))).toContain(".gitignore");
 
     // An unfinished run for another store must not be offered as the way to undo this one.
     await bank.transfer();

@@ -5,9 +5,11 @@
  * The folder lock decides between exports that start together, but it lives in the temporary directory, which a scheduler
  * may not share with a terminal. So the holder also records its process beside the output.
  */
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+
+import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
+import { createDataFolder } from "../../command-support/data-folder.ts";
 import { tryLockFolder } from "../../stack/supervisor/processes/folder-lock.ts";
 import { identify, readIfRunning } from "../../stack/supervisor/processes/process-identity.ts";
 
@@ -22,7 +24,7 @@ export async function withExportLock<Result>(
   work: () => Promise<Result>,
 ): Promise<Result> {
   const [parent, holderFile] = [dirname(path), `${path}.partial.lock`];
-  writeIn(parent, () => mkdirSync(parent, { recursive: true, mode: 0o700 }));
+  if (!existsSync(parent)) writeIn(parent, () => createDataFolder(parent));
   // A container may have no writable temporary directory.
   await using lock = await tryLockFolder(`${path}.partial`).catch(() => undefined);
   if (lock === null || readIfRunning(holderFile) !== null) {

@@ -8,6 +8,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync 
 import { dirname, join } from "node:path";
 import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
+import { createDataFolder } from "../../command-support/data-folder.ts";
 import {
   type BackupOptions,
   createFileTransfer,
@@ -49,7 +50,7 @@ export function openPartialBackup(backup: BackupOptions): PartialBackup {
     );
     rmSync(folder, { recursive: true });
   }
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  createDataFolder(folder);
   const finished = new Map<string, IndexedFile>();
   const files = () =>
     [...finished.values()].sort((one, other) => (sortKey(one) < sortKey(other) ? -1 : 1));

@@ -3,10 +3,12 @@
  * Remembers which files an `import --all` has begun to restore into an empty target, in a folder beside the backup. Without
  * that, a half-restored target would look the same as one whose records were deleted on purpose.
  */
+
 import { hash } from "node:crypto";
-import { mkdirSync, rmdirSync, statSync } from "node:fs";
+import { readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
+import { createDataFolder } from "../../command-support/data-folder.ts";
 import { type BackupOptions, getFilePath, type IndexedFile } from "./backup-folder.ts";
 import { deleteProgress, getProgressPath, readProgress, writeProgress } from "./progress-file.ts";
 
@@ -39,7 +41,7 @@ export function restoreMarker(backup: BackupOptions, source: IndexedFile): Resto
     },
     write({ lines, cleanLines }) {
       try {
-        mkdirSync(folder, { recursive: true, mode: 0o700 });
+        createDataFolder(folder);
         writeProgress(file, { copy, records: cleanLines, bytes: 0, next: String(lines) });
       } catch (error) {
         backup.log(
@@ -50,9 +52,10 @@ export function restoreMarker(backup: BackupOptions, source: IndexedFile): Resto
     delete() {
       try {
         deleteProgress(file);
-        rmdirSync(folder);
+        if (readdirSync(folder).every((name) => name === ".gitignore"))
+          rmSync(folder, { recursive: true });
       } catch {
-        // The folder is missing, is read-only, or has other markers.
+        // The folder is missing or read-only.
       }
     },
   };

@@ -13,11 +13,13 @@
  * | `libraries` | symlinks to shared libraries, recreated on each start |
  * | `postgres.log` | the server log |
  */
+
 import { existsSync, mkdirSync, realpathSync, rmSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { createDataFolder } from "../../../command-support/data-folder.ts";
 import { tryReadText } from "../../../command-support/state-file.ts";
 import { findPackage, installCommand, type PackageName } from "../../dependencies/packages.ts";
 import type { ProcessPlan } from "../../supervisor/processes/managed-process.ts";
@@ -118,7 +120,7 @@ function requireInstallation(folder: string): PostgresInstallation {
 
 function ensureFolder(folder: string): string {
   try {
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    createDataFolder(folder);
     return realpathSync(folder);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;

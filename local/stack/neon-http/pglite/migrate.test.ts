@@ -85,6 +85,7 @@ describe("PGlite data from earlier versions", () => {
     await first.close();
     expect(output.at(-1)).toBe("Postgres: migrated 4 tables.");
     expect((await readdir(folder)).sort()).toEqual([
+      ".gitignore",
       "backup.sql",
       "cluster",
       "libraries",
