@@ -1,4 +1,5 @@
 import { dirname, join, matchesGlob, normalize } from "node:path";
+import { canHaveExamples, formatExamples } from "../local/testing/pages/format-examples.ts";
 import { headingAnchor } from "../local/testing/pages/heading-anchor.ts";
 import {
   describeRules,
@@ -64,6 +65,9 @@ function findShellComments(text: string): string[] {
     .flatMap(([, commands = ""]) => commands.split("\n"))
     .filter((line) => /(?:^|[\s;])#/.test(line.replace(/'[^']*'|"[^"]*"/g, "''")));
 }
+
+const findUnformatted = (files: readonly SourceFile[]) =>
+  formatExamples(files.filter(({ path }) => canHaveExamples(path))).map(({ path }) => path);
 
 const RULES: readonly Rule[] = [
   {
@@ -199,6 +203,18 @@ const RULES: readonly Rule[] = [
       );
     },
     example: [{ path: "x.md", text: "See `shared/gone.ts`." }],
+  },
+  {
+    name: "the examples in pages are formatted",
+    reason: "people copy them into their own code: run `npm run format:examples`",
+    broken: (files) => findUnformatted(files.filter(({ path }) => !isSource(path))),
+    example: [{ path: "x.md", text: "```ts\nif (a) { b(); c(); }\n```" }],
+  },
+  {
+    name: "the examples in docstrings are formatted",
+    reason: "the API reference shows them: run `npm run format:examples`",
+    broken: (files) => findUnformatted(files.filter(({ path }) => isSource(path))),
+    example: [{ path: "x.ts", text: "/**\n * @example\n * if (a) { b(); c(); }\n */" }],
   },
 ];
 

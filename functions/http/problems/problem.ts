@@ -151,7 +151,7 @@ export type ProblemDetails = Partial<Omit<Problem, "code">>;
  * const reject = defineProblems({
  *   board_full: { status: 409, title: "Board full", detail: "Remove some members first." },
  * });
- * return reject("board_full");
+ * const handler = () => reject("board_full");
  */
 export function defineProblems<Code extends string>(table: Readonly<Record<Code, ProblemEntry>>) {
   return function reject(code: Code, details: ProblemDetails = {}): ErrorReply {
