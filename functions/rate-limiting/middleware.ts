@@ -156,12 +156,22 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  *
  * const app = new Hono();
  *
- * app.use("/api/*", rateLimit({
- *   policies: [
- *     { name: "burst", algorithm: "gcra", limit: 20, windowMs: 1_000, burst: 20, onError: "open" },
- *     { name: "daily", algorithm: "gcra", limit: 10_000, windowMs: 86_400_000, burst: 500, onError: "open" },
- *   ],
- * }));
+ * app.use(
+ *   "/api/*",
+ *   rateLimit({
+ *     policies: [
+ *       { name: "burst", algorithm: "gcra", limit: 20, windowMs: 1_000, burst: 20, onError: "open" },
+ *       {
+ *         name: "daily",
+ *         algorithm: "gcra",
+ *         limit: 10_000,
+ *         windowMs: 86_400_000,
+ *         burst: 500,
+ *         onError: "open",
+ *       },
+ *     ],
+ *   }),
+ * );
  */
 export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>): RateLimiter<E> {
   const { timeoutMs, logOnly = false } = options;

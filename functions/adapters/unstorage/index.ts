@@ -66,7 +66,9 @@ function workersKvTtl(options: ItemOptions | undefined): number | undefined {
  * Creates a strongly consistent unstorage driver.
  *
  * @example
- * const storage = createStorage({ driver: storeDriver({ store: () => patterns(env).store("cache") }) });
+ * const storage = createStorage({
+ *   driver: storeDriver({ store: () => patterns(env).store("cache") }),
+ * });
  */
 export default function storeDriver(options: StoreDriverOptions): StoreDriver {
   // Nitro passes a driver the whole configuration of its mount, which names the `driver`.

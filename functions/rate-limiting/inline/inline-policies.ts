@@ -43,7 +43,14 @@ export interface InlinePolicy extends CommonSettings {
  * A limit that resets every day, week or month.
  *
  * @example
- * const plan: InlineQuota = { name: "plan", algorithm: "quota", limit: 10_000, period: "month", timeZone: "Europe/Berlin", onError: "open" };
+ * const plan: InlineQuota = {
+ *   name: "plan",
+ *   algorithm: "quota",
+ *   limit: 10_000,
+ *   period: "month",
+ *   timeZone: "Europe/Berlin",
+ *   onError: "open",
+ * };
  */
 export interface InlineQuota
   extends Pick<QuotaDefinition, "algorithm" | "limit" | "period">,

@@ -37,7 +37,7 @@ const APPS: Record<string, { code: () => string; objects?: string[]; visits: Vis
     ],
   },
   "without Hono": {
-    code: () => inGuide("withSession(request"),
+    code: () => inGuide("withSession("),
     visits: [
       ["GET /", "org:1", 200],
       ["GET /", "main", 200],
@@ -70,7 +70,7 @@ const APPS: Record<string, { code: () => string; objects?: string[]; visits: Vis
   },
   // The guide's check without Hono, beside routes that forget their tenant.
   slips: {
-    code: () => `${inGuide("withSession(request").replace("export default", "const guide =")}
+    code: () => `${inGuide("withSession(").replace("export default", "const guide =")}
       import { patterns } from "edge-kv-patterns";
       const routes = {
         "/": guide.fetch,

@@ -62,7 +62,9 @@ export interface RequestApi<Id extends string> {
    * `docs/api/routes.md#operations` lists each route's input.
    *
    * @example
-   * const { error } = await kv.request("POST /leaderboard/boards/{board}/reset", { path: { board: "arena" } });
+   * const { error } = await kv.request("POST /leaderboard/boards/{board}/reset", {
+   *   path: { board: "arena" },
+   * });
    */
   readonly request: TypedCall<Extract<Route, `${string} /${Id}/${string}`>>;
 }

@@ -40,7 +40,9 @@ export interface CacheAsideApi {
    *
    * @example
    * const user = await kv.cached(`user:${id}`, () => db.findUser(id), { ttlMs: 300_000 });
-   * const profile = await kv.cached(name, () => db.findProfile(name), { ttlMs: (found) => (found ? 3_600_000 : 0) });
+   * const profile = await kv.cached(name, () => db.findProfile(name), {
+   *   ttlMs: (found) => (found ? 3_600_000 : 0),
+   * });
    * const flags = await kv.cached("flags", () => db.flags(), { maxStaleMs: 5_000 }); // may come from memory
    * const rates = await kv.cached("rates", fetchRates, { staleWhileRevalidateMs: 3_600_000 }); // refreshed in the background
    */

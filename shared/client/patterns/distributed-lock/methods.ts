@@ -28,9 +28,13 @@ export interface DistributedLockApi {
    * it has them all. Allow a `waitMs` of several times the usual hold time.
    *
    * @example
-   * await kv.lock(`checkout:${user.id}`, async (held) => {
-   *   await charge(cart, { signal: held.signal });
-   * }, { waitMs: 5_000 });
+   * await kv.lock(
+   *   `checkout:${user.id}`,
+   *   async (held) => {
+   *     await charge(cart, { signal: held.signal });
+   *   },
+   *   { waitMs: 5_000 },
+   * );
    */
   lock<Result>(
     name: string | readonly string[],

@@ -45,7 +45,11 @@ export interface Group<Payload = unknown> {
    * such thread: choose a `visibilityMs` longer than the computation.
    *
    * @example
-   * await mails.consume(({ payload }) => sendMail(payload), { parallel: 10, timeoutMs: 60_000, signal });
+   * await mails.consume(({ payload }) => sendMail(payload), {
+   *   parallel: 10,
+   *   timeoutMs: 60_000,
+   *   signal,
+   * });
    */
   consume(
     work: (message: Message & { payload: JsonOf<Payload> }, signal: AbortSignal) => unknown,
@@ -77,7 +81,8 @@ export interface Group<Payload = unknown> {
    * Lists the messages that the group has received and not finished, oldest first. An API key needs both `read` and `write`.
    *
    * @example
-   * for await (const { state, lastError } of mails.inFlight({ key: customerId })) console.log(state, lastError);
+   * for await (const { state, lastError } of mails.inFlight({ key: customerId }))
+   *   console.log(state, lastError);
    */
   inFlight(
     options?: MessageListOptions,

@@ -37,7 +37,12 @@ export interface RateLimitingApi {
    * refill. A key of more than 30,000 characters, percent-encoded, is counted and listed by its hash.
    *
    * @example
-   * const api = kv.limiter({ name: "api", algorithm: "gcra", limit: PER_MINUTE[user.plan], windowMs: 60_000 });
+   * const api = kv.limiter({
+   *   name: "api",
+   *   algorithm: "gcra",
+   *   limit: PER_MINUTE[user.plan],
+   *   windowMs: 60_000,
+   * });
    */
   limiter(policy: LimiterPolicy, options?: LimitOptions): Limiter;
   /**
