@@ -26,6 +26,9 @@ export interface Manifest {
  */
 export const CONSOLE_HEADER = "Kv-Console";
 
+/** Lists the API key's scopes, separated by spaces, in the response to a console's request, even if that is a 403. */
+export const SCOPES_HEADER = "Kv-Scopes";
+
 /** The path under which the `console` command's server proxies the page's API calls. */
 export const CONSOLE_API_PATH = "/api";
 
@@ -40,6 +43,8 @@ export interface ConsoleTarget {
   readonly mount: Manifest | null;
   /** The value of `--tenant`, or else the API key's tenant. Null if the service does not reveal it to this key. */
   readonly tenant: string | null;
+  /** The API key's scopes. Null if the service does not report them. */
+  readonly scopes: readonly string[] | null;
   /** Whether the key explicitly has `operator`, and `--tenant` was not given. */
   readonly canSwitchTenants: boolean;
 }

@@ -22,10 +22,12 @@ import { Home } from "./app/home.tsx";
 import { watchActivity } from "./app/idle.ts";
 import { PanelPage } from "./app/panel-page.tsx";
 import { PauseNotice } from "./app/pause-notice.tsx";
+import { ReadOnlyNotice } from "./app/read-only-notice.tsx";
 import { SignIn } from "./app/sign-in.tsx";
 import { StoreStatusBar } from "./app/store-status-bar.tsx";
 import { throttledClient } from "./demo-runtime/demo-context.ts";
 import { LabReport } from "./stack/lab-report-page.tsx";
+import { keyScopes } from "./view/key-scopes.ts";
 
 const LAB_REPORT_ROUTE = "lab-report";
 
@@ -69,7 +71,10 @@ function Frame({ apiKey }: { readonly apiKey: string }) {
         </nav>
       </header>
       <Main of={pageId ?? ""}>
-        {pattern !== undefined ? (
+        <ReadOnlyNotice />
+        {keyScopes.value === undefined ? (
+          <p class="soft">Loading …</p>
+        ) : pattern !== undefined ? (
           <PanelPage key={pattern.id} pattern={pattern} at={subPath} kv={kv} apiKey={apiKey} />
         ) : LOCAL_STACK && pageId === LAB_REPORT_ROUTE ? (
           <LabReport />

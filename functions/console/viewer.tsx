@@ -19,10 +19,12 @@ import { currentRoute, linkTo, requestedTenant } from "./app/hash-route.ts";
 import { watchActivity } from "./app/idle.ts";
 import { loadData, useModule } from "./app/panels.ts";
 import { PauseNotice } from "./app/pause-notice.tsx";
+import { ReadOnlyNotice } from "./app/read-only-notice.tsx";
 import { TenantPicker } from "./app/tenant-picker.tsx";
 import { Loaded, type LoadResult, pendingLoads, refresh } from "./view/data/data-loader.tsx";
 import { Fold } from "./view/data/layout-parts.tsx";
 import { ViewedTarget } from "./view/data/viewed-target.ts";
+import { keyScopes } from "./view/key-scopes.ts";
 
 /** The sections in navigation order, named after what an app stores in each pattern. */
 const SECTIONS: Readonly<Record<PatternId, string>> = {
@@ -40,6 +42,11 @@ const SECTIONS: Readonly<Record<PatternId, string>> = {
 
 /** @param token the token from the link, which the command's server replaces with the API key */
 function Viewer({ token }: { readonly token: string }) {
+  const loadTarget = async () => {
+    const result = await getJson<ConsoleTarget>(CONSOLE_TARGET_PATH, { token });
+    if (result.data !== undefined) keyScopes.value = result.data.scopes;
+    return result;
+  };
   return (
     <div class="viewer">
       <header>
@@ -49,11 +56,7 @@ function Viewer({ token }: { readonly token: string }) {
         <RefreshButton />
       </header>
       <main>
-        <Loaded
-          key={token}
-          skipsFollowUps
-          load={() => getJson<ConsoleTarget>(CONSOLE_TARGET_PATH, { token })}
-        >
+        <Loaded key={token} skipsFollowUps load={loadTarget}>
           {(target) => <RequestedTenant token={token} target={target} />}
         </Loaded>
         <CommandNotice />
@@ -165,9 +168,9 @@ function Sections({ token, target }: TargetProps) {
             </>
           )}{" "}
           <b>{tenant}</b>
-          {mount?.scopes.every((scope) => scope.endsWith("read")) && ", read-only API key"}
         </p>
       )}
+      <ReadOnlyNotice />
       {target.canSwitchTenants && (
         <Fold title="Switch tenant">
           <TenantPicker kv={kv} />

@@ -5,9 +5,16 @@
  */
 import { effect, signal } from "@preact/signals";
 import { invalidAddress } from "../../../shared/client/client.ts";
-import { createClient } from "../../../shared/client/index.ts";
+import { SCOPES_HEADER } from "../../../shared/tooling.ts";
+import { keyScopes } from "../view/key-scopes.ts";
+import { createExactClient } from "./exact-client.ts";
 
 const STORAGE_KEY = "edge-kv-patterns.key";
+/**
+ * Identifies the latest sign-out, in `localStorage`. A tab stores it with its key, and so notices a later sign-out even
+ * if it was showing another page at the time.
+ */
+const SIGN_OUT_KEY = "edge-kv-patterns.sign-out";
 
 /** The API key, or null until the user signs in. */
 export const key = signal(sessionStorage.getItem(STORAGE_KEY));
@@ -15,12 +22,20 @@ export const key = signal(sessionStorage.getItem(STORAGE_KEY));
 /** Why the last key was rejected. */
 export const signInError = signal<string | null>(null);
 
+const latestSignOut = () => localStorage.getItem(SIGN_OUT_KEY) ?? "";
+
+followSignOut();
 signInFromUrl();
 
 effect(() => {
+  keyScopes.value = undefined;
+  sessionStorage.setItem(SIGN_OUT_KEY, latestSignOut());
   if (key.value === null) sessionStorage.removeItem(STORAGE_KEY);
   else sessionStorage.setItem(STORAGE_KEY, key.value);
 });
+
+addEventListener("storage", followSignOut);
+addEventListener("pageshow", followSignOut);
 
 // Handles a sign-in link that is opened in a tab that already shows the console.
 addEventListener("hashchange", signInFromUrl);
@@ -30,22 +45,26 @@ addEventListener("hashchange", signInFromUrl);
  * the messages.
  */
 const tabs = new BroadcastChannel(STORAGE_KEY);
-tabs.onmessage = ({ data }: MessageEvent<"ask" | "sign out" | { readonly key: string }>) => {
-  if (data === "sign out") key.value = null;
-  else if (data !== "ask") key.value ??= data.key;
+tabs.onmessage = ({ data }: MessageEvent<"ask" | { readonly key: string }>) => {
+  followSignOut();
+  if (data !== "ask") key.value ??= data.key;
   else if (key.value !== null) tabs.postMessage({ key: key.value });
 };
 if (key.value === null && signInError.value === null) tabs.postMessage("ask");
 
 /** Signs out in all tabs. Otherwise another tab would sign this one in again. */
 export function signOut(): void {
-  key.value = null;
-  tabs.postMessage("sign out");
+  localStorage.setItem(SIGN_OUT_KEY, String(Math.random()));
+  followSignOut();
+}
+
+function followSignOut(): void {
+  if (sessionStorage.getItem(SIGN_OUT_KEY) !== latestSignOut()) key.value = null;
 }
 
 /**
- * Signs out and shows the reason if the service rejects the current key, which may come from a link or have been valid
- * earlier.
+ * Finds out what the current key may do. Signs out and shows the reason if the service rejects it, because it may come
+ * from a link or have been valid earlier.
  */
 export async function checkKey(): Promise<void> {
   const candidateKey = key.value;
@@ -56,9 +75,11 @@ export async function checkKey(): Promise<void> {
 /** Whether the service accepts the key. Also true if the service is unreachable, which the status bar reports. */
 export async function isKeyAccepted(candidateKey: string): Promise<boolean> {
   try {
-    const { error } = await createClient({ url: location.origin, key: candidateKey }).request(
-      "GET /metrics",
-    );
+    // The first page of this list reads no store.
+    const kv = createExactClient({ url: location.origin, key: candidateKey });
+    const { error, response } = await kv.request("GET /tenants");
+    if (key.value === candidateKey)
+      keyScopes.value = response?.headers.get(SCOPES_HEADER)?.split(" ") ?? keyScopes.value ?? null;
     signInError.value =
       error?.code === "unauthorized" ? "This API key is not valid. Check it and try again." : null;
   } catch (error) {

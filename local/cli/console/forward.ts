@@ -79,18 +79,18 @@ export async function forward(
 export async function getFromWorker(
   url: string,
   { key, tenant }: { readonly key?: string; readonly tenant?: string | undefined } = {},
-): Promise<{ readonly status: number; readonly text: string } | null> {
+): Promise<{ readonly status: number; readonly headers: Headers; readonly text: string } | null> {
   try {
     const response = await fetchPastErrorPages(url, {
       headers: {
-        ...(key !== undefined && { Authorization: `Bearer ${key}` }),
+        ...(key !== undefined && { Authorization: `Bearer ${key}`, [CONSOLE_HEADER]: "1" }),
         ...(tenant !== undefined && { "Kv-Tenant": tenant }),
       },
       redirect: "manual",
       signal: AbortSignal.timeout(GET_TIMEOUT_MS),
     });
     if (response.headers.has("Kv-Request-Id"))
-      return { status: response.status, text: await response.text() };
+      return { status: response.status, headers: response.headers, text: await response.text() };
     await response.body?.cancel();
     throwIfUnavailable(url, response);
     return null;

@@ -118,8 +118,15 @@ export async function startConsole({
     if (path === CONSOLE_TARGET_PATH) {
       // Look the target up again on each page load, because a pattern may have been added to the Worker.
       target = await connect();
-      const { url, patterns, mount, tenant, canSwitchTenants } = target;
-      return json({ url, patterns, mount, tenant, canSwitchTenants } satisfies ConsoleTarget);
+      const { url, patterns, mount, tenant, scopes, canSwitchTenants } = target;
+      return json({
+        url,
+        patterns,
+        mount,
+        tenant,
+        scopes,
+        canSwitchTenants,
+      } satisfies ConsoleTarget);
     }
     target ??= await connect();
     if (path === CONSOLE_ALERTS_PATH && method === "GET")

@@ -14,8 +14,8 @@ import { Loaded } from "../../view/data/data-loader.tsx";
 import { displayName } from "../../view/data/display-name.ts";
 import { Keys } from "../../view/data/keys.tsx";
 import { Facts, Fold, Table } from "../../view/data/layout-parts.tsx";
-import { useScope } from "../../view/data/viewed-target.ts";
 import { formatSize } from "../../view/format.ts";
+import { isAllowed } from "../../view/key-scopes.ts";
 import { unwrap } from "../../view/unwrap.ts";
 import { Outbox } from "./outbox.tsx";
 
@@ -165,7 +165,7 @@ function Verify({ kv, store }: StoreProps) {
       checked.value = all;
     }
   };
-  if (!useScope("admin")) return null;
+  if (!isAllowed("admin")) return null;
   const { blocks = 0, corrupt = [], cursor } = checked.value ?? {};
   return (
     <>

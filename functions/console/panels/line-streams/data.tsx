@@ -9,8 +9,8 @@ import { Loaded } from "../../view/data/data-loader.tsx";
 import { displayName } from "../../view/data/display-name.ts";
 import { parseJsonInput } from "../../view/data/format-value.ts";
 import { Facts, Fold, formatTime, Table } from "../../view/data/layout-parts.tsx";
-import { useScope } from "../../view/data/viewed-target.ts";
 import { formatDuration } from "../../view/format.ts";
+import { isAllowed } from "../../view/key-scopes.ts";
 import { DeadLetters } from "./dead-letters.tsx";
 import { KeySearch } from "./key-search.tsx";
 import { CancelSend, PauseOrResume } from "./message-commands.tsx";
@@ -63,7 +63,7 @@ export function Data({ kv }: DataProps) {
 
 function Topic({ kv, topic }: TopicProps) {
   const path = { topic };
-  const canList = useScope("write");
+  const canList = isAllowed("write");
   const stats = () => kv.request(`GET ${TOPIC}/stats`, { path });
   const send = (text: (name: keyof typeof MESSAGE_FIELDS) => string) => {
     const [key, delayMs] = [text("key").trim(), Math.round(Number(text("minutes")) * MINUTE_MS)];
@@ -165,7 +165,7 @@ function describeProblems(groups: readonly Group[]): string {
 
 function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Group) {
   const { lag, lagIsExact, pending, oldestPendingMs, dead, pausedAt } = stats;
-  const canList = useScope("write");
+  const canList = isAllowed("write");
   const inFlightHeading = useRef<HTMLHeadingElement>(null);
   const skipDeadLetters = () => {
     inFlightHeading.current?.scrollIntoView();

@@ -6,7 +6,7 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { currentRoute } from "../../app/hash-route.ts";
 import { refresh } from "../../view/data/data-loader.tsx";
 import { displayName } from "../../view/data/display-name.ts";
-import { useScope } from "../../view/data/viewed-target.ts";
+import { isAllowed } from "../../view/key-scopes.ts";
 import { FoundDeadLetters } from "./dead-letters.tsx";
 import { PauseOrResume } from "./message-commands.tsx";
 import {
@@ -35,7 +35,7 @@ export function KeySearch({ groups, children, ...topic }: KeySearchProps) {
     refresh();
   };
   const searchedKey = searched.value;
-  if (!useScope("write")) {
+  if (!isAllowed("write")) {
     return (
       <>
         <p class="soft">{LISTING_SCOPES_ADVICE}</p>

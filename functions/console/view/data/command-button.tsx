@@ -8,9 +8,9 @@ import { createContext } from "preact";
 import { useContext, useLayoutEffect, useRef } from "preact/hooks";
 import { notice } from "../../app/command-notice.tsx";
 import { currentRoute, linkTo } from "../../app/hash-route.ts";
+import { isAllowed } from "../key-scopes.ts";
 import { CommandForm, describeProblem, type FormContent } from "./command-form.tsx";
 import { type LoadResult, refresh, ShownRefresh } from "./data-loader.tsx";
-import { useScope } from "./viewed-target.ts";
 
 /** The route of the enclosing list or selected entry. */
 export const RouteContext = createContext<readonly string[] | null>(null);
@@ -33,7 +33,6 @@ const DOUBLE_CLICK_MS = 600;
 
 export function Command<Name extends string, Data>(props: CommandProps<Name, Data>) {
   const enclosingRoute = useContext(RouteContext) ?? [];
-  const isAllowed = useScope(props.scope ?? "write");
   // A snapshot of the props at the time of the click, so that a reload cannot change what the user is confirming.
   const pending = useSignal<typeof props | null>(null);
   const isRunning = useSignal(false);
@@ -108,7 +107,7 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
       {failure.value}
     </p>
   );
-  if (!isAllowed) return null;
+  if (!isAllowed(props.scope ?? "write")) return null;
   const content = pending.value;
   const isBusy = content === null && (isRunning.value || isSpent);
   return (

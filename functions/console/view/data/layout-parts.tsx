@@ -2,7 +2,7 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import type { Scope } from "../../../../shared/config/scopes-and-tenants.ts";
-import { useScope } from "./viewed-target.ts";
+import { isAllowed } from "../key-scopes.ts";
 
 /** A definition list. Entries whose value is undefined or false are omitted. */
 export function Facts({ of }: { readonly of: Readonly<Record<string, ComponentChildren>> }) {
@@ -90,8 +90,7 @@ interface FoldProps {
 /** A collapsible section. Its content is rendered, and so loads its data, only while it is open. */
 export function Fold(props: FoldProps) {
   const isOpen = useSignal(false);
-  const isAllowed = useScope(props.scope ?? "read");
-  if (props.scope !== undefined && !isAllowed) return null;
+  if (props.scope !== undefined && !isAllowed(props.scope)) return null;
   return (
     <details class="fold" onToggle={({ currentTarget }) => (isOpen.value = currentTarget.open)}>
       <summary>{props.title}</summary>
