@@ -42,7 +42,7 @@ const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly stri
     "patterns/bloom-sstable/methods.ts",
     "patterns/bloom-sstable/increment.ts",
     "patterns/bloom-sstable/batch.ts",
-    "patterns/bloom-sstable/transaction.ts",
+    "patterns/bloom-sstable/transaction/transaction.ts",
     "patterns/bloom-sstable/clear-keys.ts",
   ],
 };

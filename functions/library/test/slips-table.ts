@@ -185,7 +185,7 @@ const store: Rows<Store, "destroy"> = {
       send: optionalList(record<BatchMessage>({ topic: key, payload: value, ...MESSAGE })),
     }),
   ],
-  transaction: [result, options({ ...CALL, ...HELD })],
+  transaction: [callback, options({ ...CALL, ...HELD })],
   clear: [options({ ...PAGE, prefix: key, maxPages: amount })],
   destroy: [options({ ...CALL, dropMessages: setting(true) })],
 };

@@ -265,6 +265,11 @@ const batch: Story = async (kv, name) => {
   expect([await bank.increment("other", once), await bank.get("n")]).toEqual([1, 4]);
   await refused(bank.increment("n", { ...once, by: 2 }), { code: "idempotency_mismatch" });
   await refused(bank.increment("ann"), { code: "not_a_number", outcome: "not_applied" });
+  const doubled = await bank.transaction(async (tx) => {
+    tx.set("n", 2 * Number(await tx.get("n")));
+    return await tx.get("n");
+  });
+  expect([doubled, await bank.get("n")]).toEqual([8, 8]);
   const earlier = await kv.lock(name, (held) => held);
   await kv.lock(name, async (held) => void (await bank.batch([open("cid")], { held })));
   await refused(bank.batch([{ delete: { key: "cid" } }], { held: earlier }), {

@@ -1,6 +1,6 @@
 /**
  * @module
- * Keeps `update` from damaging a value that `change` did not see as it is stored: JSON that it got as bytes or text, and
+ * Keeps `update` and `transaction` from damaging a value that `change` did not see as it is stored: JSON that it got as bytes or text, and
  * long IDs, which it got as rounded numbers.
  */
 import { tryParseJson } from "../../../call/response.ts";
@@ -22,25 +22,26 @@ const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|\d+(?:\.\d+)?(?:e[+-]?\d+)?|[{}
 /**
  * Returns what to write in place of `current`: the result of `change`, with the exact digits of the long IDs that it kept.
  *
+ * @param writer begins the error message
  * @throws TypeError if the write would damage the value
  */
-export function checkReplacement(current: Content, next: Content): Content {
+export function checkReplacement(current: Content, next: Content, writer = "update"): Content {
   if (typeof next.body !== "string") return next;
   const text = typeof current.body === "string" ? current.body : (utf8Text(current.body) ?? "");
   if (isUnparsed(current.contentType)) {
     if (!/^[[{]/.test(next.body) || tryParseJson(text) === undefined) return next;
     const form = current.contentType === BYTES_TYPE ? "bytes" : "text/plain";
     throw new TypeError(
-      `update cannot replace this value with an object or array, because its JSON is stored as ${form}, and was not parsed. Parse it, and write it with set.`,
+      `${writer} cannot replace this value with an object or array, because its JSON is stored as ${form}, and was not parsed. Parse it, and write it with set.`,
     );
   }
   // Nothing was rounded in a value that is read as a string: text that is not JSON, or an ID by itself.
   const mayBeRounded =
     /\d{16}/.test(text) && typeof decodeCopy(current, JSON_OR_BYTES) !== "string";
-  return mayBeRounded ? { ...next, body: withExactIds(next.body, text) } : next;
+  return mayBeRounded ? { ...next, body: withExactIds(next.body, text, writer) } : next;
 }
 
-function withExactIds(json: string, original: string): string {
+function withExactIds(json: string, original: string, writer: string): string {
   /** The large numbers of the original, by their field and the form in which `JSON.stringify` writes them. */
   const sources = new Map<string, string[]>();
   const roundedIds = new Set<number>();
@@ -62,10 +63,10 @@ function withExactIds(json: string, original: string): string {
       const tokens = sources.get(`${field}:${token}`) ?? [];
       const exact = tokens.pop();
       if (exact !== undefined && tokens.every((other) => other === exact)) return exact;
-      throw roundedCopyError(token);
+      throw roundedCopyError(writer, token);
     }
     const copy = words(token).find((word) => spellings.has(word) && !originalWords.has(word));
-    if (copy !== undefined) throw roundedCopyError(copy);
+    if (copy !== undefined) throw roundedCopyError(writer, copy);
     return token;
   });
 }
@@ -96,8 +97,8 @@ function words(text: string): string[] {
   return [...(text.match(NUMBER) ?? []), ...(text.match(/[\da-z]+/g) ?? [])];
 }
 
-function roundedCopyError(copy: string): TypeError {
+function roundedCopyError(writer: string, copy: string): TypeError {
   return new TypeError(
-    `update would write ${copy}, which looks like a rounded copy of a longer ID in this value. Read the exact JSON with kv.request, and use set to store such IDs as strings.`,
+    `${writer} would write ${copy}, which looks like a rounded copy of a longer ID in this value. Read the exact JSON with kv.request, and use set to store such IDs as strings.`,
   );
 }
