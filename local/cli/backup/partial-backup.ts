@@ -24,7 +24,7 @@ import { EXPORTABLE_PATTERNS } from "./patterns/patterns.ts";
 import { deleteProgress } from "./progress-file.ts";
 import { exportRecords, listChecksums } from "./store-records.ts";
 
-interface AddOptions extends Pick<AdapterOptions, "needsSnapshot" | "inBoardSlot"> {
+interface AddOptions extends Pick<AdapterOptions, "needsSnapshot" | "inBoardSlot" | "findNames"> {
   /** Replaces the backup's signal. */
   readonly signal?: AbortSignal;
 }
