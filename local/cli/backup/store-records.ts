@@ -131,7 +131,8 @@ function createAdapter(
     parse: (json) => IdempotencyRecord.safeParse(json).data ?? "the line is not a valid record",
     async write(lines) {
       const records = lines.map(({ entry }) => entry);
-      for (const add of splitBySize(records, (record) => toLine(record).length, REQUEST_SIZE))
+      const limits = { ...REQUEST_SIZE, client };
+      for (const add of splitBySize(records, (record) => toLine(record).length, limits))
         await change(backup, source, { add: [...add] });
       return 0;
     },

@@ -6,10 +6,15 @@
  *
  * Every attempt of a write carries the same idempotency key. Otherwise a delayed copy of a batch that clears a store could
  * delete the keys that were restored after it.
+ *
+ * On a slow link, writes take turns (`upload-window.ts`), and reads take their time (`patient-reads.ts`). Neither counts
+ * towards the deadline while data is moving.
  */
 
 import { call, type Service } from "../../../shared/client/call/call.ts";
-import { isSafeToRetry } from "../../../shared/client/call/retry-rules.ts";
+import { type Input, withSerializedBody } from "../../../shared/client/call/request.ts";
+import { isRead, isSafeToRetry } from "../../../shared/client/call/retry-rules.ts";
+import type { Route } from "../../../shared/client/call/routes.ts";
 import { WriteInDoubt } from "../../../shared/client/call/write-in-doubt.ts";
 import type { Client } from "../../../shared/client/index.ts";
 import { DEADLINE_MS_MAX, SERVICE_DEADLINE_MS_MAX } from "../../../shared/client/limits.ts";
@@ -20,13 +25,24 @@ import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { targetFetch } from "../../command-support/target-fetch.ts";
 import { probeUrl, type SendProbe } from "../target/find-target.ts";
+import { withPatientReads } from "./patient-reads.ts";
+import { FLIGHT_MS, type UploadOutcome, UploadWindow } from "./upload-window.ts";
 
-export type TargetClient = Pick<Client, "request">;
+export interface TargetClient extends Pick<Client, "request"> {
+  /** The size of the largest batch that the link is known to carry in time. */
+  uploadBytesMax?(): number;
+}
 
 /** The pause after the library has used up its attempts. */
 const PAUSE_MS = 500;
 /** With less time than this, a retry would only time out, and hide the real error. */
 const RETRY_TIME_MS_MIN = 500;
+/** A smaller write takes no time on any link, so it need not wait for its turn. */
+const UPLOAD_BYTES_MIN = 2_000;
+/** An upload that fails after this long has probably run out of time. */
+const UPLOAD_TIMEOUT_MS = 2 * FLIGHT_MS;
+/** How often a download that breaks off gets a new deadline. */
+const DOWNLOAD_RESTARTS_MAX = 3;
 const RETRY_NOTICE = `A request failed. Retrying each request for up to ${DEADLINE_MS_MAX / 1_000} seconds.`;
 
 interface Connection {
@@ -53,15 +69,60 @@ export function connect(
     return await withCachedBody(response);
   };
 
+  const uploads = new UploadWindow();
+
+  /** Makes one call of the library. An upload that times out gives up its turn, so that the retry obeys the lower bound. */
+  async function callOnce(service: Service, route: Route, input: Input, time: RequestTime) {
+    const deadlineMs = () => Math.max(RETRY_TIME_MS_MIN, time.endsAtMs - performance.now());
+    if (isRead(route)) {
+      let receivedAtMs = -Infinity;
+      const patient = withPatientReads(service, () => {
+        receivedAtMs = performance.now();
+      });
+      const result = await call(patient, route, { ...input, deadlineMs: deadlineMs() });
+      const isDownloadCut = result.error?.code === "no_answer" && receivedAtMs > -Infinity;
+      if (isDownloadCut && ++time.restarts <= DOWNLOAD_RESTARTS_MAX)
+        time.endsAtMs = receivedAtMs + DEADLINE_MS_MAX;
+      return result;
+    }
+    const bytes = bodyBytes(input);
+    const isUpload = bytes >= UPLOAD_BYTES_MIN;
+    // Giving up early on a busy service or link would add to its load, because a retry of a batch is twice the work.
+    const patience = (isUpload || isMset(route)) && { firstAttemptMs: SERVICE_DEADLINE_MS_MAX };
+    const sent = { ...input, ...patience };
+    if (!isUpload) return await call(service, route, { ...sent, deadlineMs: deadlineMs() });
+    const queuedAtMs = performance.now();
+    const release = await uploads.reserve(bytes, time.startsAtMs);
+    const sentAtMs = performance.now();
+    time.endsAtMs += Math.max(0, uploads.deliveredAtMs - queuedAtMs);
+    const isLate = () => performance.now() - sentAtMs > UPLOAD_TIMEOUT_MS;
+    const isFinal = () => hasResponded && input.isResentByCaller === true && isLate();
+    let outcome: UploadOutcome = "failed";
+    try {
+      const result = await call({ ...service, isFinal }, route, {
+        ...sent,
+        deadlineMs: deadlineMs(),
+      });
+      if (!result.error) outcome = "delivered";
+      else if (result.error.retryable && isLate()) outcome = "timed out";
+      return result;
+    } finally {
+      release(outcome);
+    }
+  }
+
   const requestWith = (service: Service) =>
     requester(async (route, input) => {
-      const endsAtMs = performance.now() + DEADLINE_MS_MAX;
+      const startsAtMs = performance.now();
+      const time = { startsAtMs, endsAtMs: startsAtMs + DEADLINE_MS_MAX, restarts: 0 };
       const { writeInDoubt = new WriteInDoubt() } = input;
       const mayRetry = isSafeToRetry(route, input.body);
-      // Giving up early on a busy service would add to its load, because a retry of a batch is twice the work.
-      const patience = isMset(route) && { firstAttemptMs: SERVICE_DEADLINE_MS_MAX };
-      const shared = { ...input, ...patience, writeInDoubt, isResentByCaller: mayRetry };
-      let result = await call(service, route, shared);
+      const shared = withSerializedBody(route, {
+        ...input,
+        writeInDoubt,
+        isResentByCaller: mayRetry,
+      });
+      let result = await callOnce(service, route, shared, time);
       while (
         hasResponded &&
         mayRetry &&
@@ -69,18 +130,32 @@ export function connect(
       ) {
         const { outcome, retryAfterMs = 0 } = result.error ?? {};
         const pauseMs = Math.max(PAUSE_MS, retryAfterMs);
-        if (outcome === "applied" || performance.now() + pauseMs >= endsAtMs) break;
+        if (outcome === "applied" || performance.now() + pauseMs >= time.endsAtMs) break;
         log(RETRY_NOTICE);
         await pause(pauseMs, signal);
-        const deadlineMs = endsAtMs - performance.now();
-        if (signal.aborted || deadlineMs < RETRY_TIME_MS_MIN) break;
-        result = await call(service, route, { ...shared, deadlineMs });
+        if (signal.aborted || time.endsAtMs - performance.now() < RETRY_TIME_MS_MIN) break;
+        result = await callOnce(service, route, shared, time);
       }
       return result;
     });
 
   const service = { url, key, deadlineMs: DEADLINE_MS_MAX, clock, random, fetch };
-  return (tenant) => ({ request: requestWith({ ...service, ...(tenant && { tenant }) }) });
+  return (tenant) => ({
+    request: requestWith({ ...service, ...(tenant && { tenant }) }),
+    uploadBytesMax: () => uploads.bytesMax,
+  });
+}
+
+/** The times are by `performance.now()`. */
+interface RequestTime {
+  readonly startsAtMs: number;
+  endsAtMs: number;
+  /** How many downloads of the response have broken off. */
+  restarts: number;
+}
+
+function bodyBytes({ body, serialized }: Input): number {
+  return body instanceof Uint8Array ? body.length : Buffer.byteLength(serialized?.json ?? "");
 }
 
 const isMset = (route: string) => route.endsWith("/mset");

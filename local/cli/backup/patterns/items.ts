@@ -61,6 +61,7 @@ export const createItemsAdapter = (
   async write(lines) {
     const byId = new Map(lines.map((line) => [line.entry.id, line]));
     const target = {
+      client,
       sizeOf: ({ value }: Item) => Buffer.byteLength(JSON.stringify(value)),
       send(entries: readonly Item[], ifAbsent: boolean) {
         const items = entries.map(({ id, value }) => ({ id, valueJson: JSON.stringify(value) }));

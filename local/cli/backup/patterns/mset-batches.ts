@@ -15,7 +15,7 @@ import {
   ServiceFailed,
   type ServiceResult,
 } from "../pattern-adapter.ts";
-import { isUnsettled } from "../target-client.ts";
+import { isUnsettled, type TargetClient } from "../target-client.ts";
 import { splitBySize } from "./split-by-size.ts";
 
 const CONCURRENCY = 4;
@@ -37,6 +37,7 @@ export interface MsetResult extends ServiceResult {
 }
 
 interface MsetTarget<Entry> {
+  readonly client: TargetClient;
   /** The approximate size of an entry in a request, or Infinity if it needs a single write. */
   sizeOf(entry: Entry): number;
   send(entries: readonly Entry[], ifAbsent: boolean): Promise<MsetResult>;
@@ -49,16 +50,15 @@ interface MsetTarget<Entry> {
  */
 export async function writeWithMset<Entry>(
   lines: readonly Line<Entry>[],
-  { sizeOf, send }: MsetTarget<Entry>,
+  { client, sizeOf, send }: MsetTarget<Entry>,
   options: AdapterOptions,
 ): Promise<readonly Line<Entry>[]> {
   const unwritten = new Set(lines);
   const sizeOfLine = ({ entry }: Line<Entry>) => sizeOf(entry);
   const small = lines.filter((line) => sizeOfLine(line) <= BATCH_BYTES_MAX / 2);
-  const limits = { bytesMax: BATCH_BYTES_MAX, itemsMax: LIMITS.msetKeys };
+  const limits = { bytesMax: BATCH_BYTES_MAX, itemsMax: LIMITS.msetKeys, client };
   let isStoreDown = false;
-  await forEachConcurrently(splitBySize(small, sizeOfLine, limits), CONCURRENCY, async (batch) => {
-    if (isStoreDown) return;
+  const writeBatch = async (batch: readonly Line<Entry>[]) => {
     const entries = batch.map(({ entry }) => entry);
     const { data, error } = await send(entries, options.isBackup === true);
     if (getRejection(error) !== null || data === undefined) return;
@@ -69,6 +69,11 @@ export async function writeWithMset<Entry>(
     }
     options.onKept?.(data.items.filter(({ status }) => status === 412).length);
     isStoreDown ||= data.items.every(({ status }) => status === 503);
+  };
+  // Each connection pulls its next batch when it is free, so that the batches follow the speed of the link.
+  const batches = splitBySize(small, sizeOfLine, limits);
+  await forEachConcurrently(Array(CONCURRENCY).keys(), CONCURRENCY, async () => {
+    for (const batch of batches) if (!isStoreDown) await writeBatch(batch);
   });
   return [...unwritten];
 }
