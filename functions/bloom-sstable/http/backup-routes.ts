@@ -21,9 +21,15 @@ export const storeBackupRoutes = [
   endpoint("GET /stores/{store}/idempotency-records", LIST_RECORDS, async (call) => {
     const { cursor, snapshot } = call.query;
     const wanted = snapshot === undefined ? undefined : Number(snapshot);
-    const { records, sequence, after } = await attemptRead(call.deps.attempts, (timeoutMs) =>
+    const page = await attemptRead(call.deps.attempts, (timeoutMs) =>
       callRequestStore(call, (stub) => stub.listRecords(cursor, wanted), { timeoutMs }),
     );
+    if (page === null)
+      return reject("bad_cursor", {
+        detail: "The store was rewound or destroyed after this snapshot. Start over.",
+        errors: [{ at: "query.snapshot", message: "is ahead of the store" }],
+      });
+    const { records, sequence, after } = page;
     return json({ records, snapshot: String(sequence), cursor: after }, 200);
   }),
   endpoint("POST /stores/{store}/idempotency-records", CHANGE_RECORDS, async (call) => {

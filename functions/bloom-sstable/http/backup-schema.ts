@@ -103,7 +103,7 @@ export const LIST_RECORDS = {
       }),
     },
   },
-  problems: OBJECT_PROBLEMS,
+  problems: { 400: ["bad_cursor"], ...OBJECT_PROBLEMS },
 } as const satisfies EndpointSpec;
 
 export const CHANGE_RECORDS = {

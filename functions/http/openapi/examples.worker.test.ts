@@ -3,8 +3,11 @@ import { describe, inject, it, vi } from "vitest";
 import { createTestService, withOwnHub } from "../test/app-fixture.ts";
 import { tryExamples } from "../test/examples.ts";
 
-/** Operations that would change the deployment or delete all tenants' data, and those that depend on them. */
+/** Operations that would change the deployment, delete all tenants' data or need Cloudflare, and those that depend on them. */
 const REFUSED: Readonly<Record<string, string>> = {
+  "bloom-sstable.plan-rewind": "cannot_rewind",
+  "bloom-sstable.get-rewind": "bad_name",
+  "bloom-sstable.apply-rewind": "bad_name",
   "coordinator-ring.join": "unknown_node",
   "coordinator-ring.bootstrap": "bad_body",
   "coordinator-ring.recover": "bad_body",

@@ -16,6 +16,7 @@ import { importFile } from "./import-file.ts";
 import { type PatternAdapter, ServiceFailed } from "./pattern-adapter.ts";
 import { parseRecord } from "./patterns/key-record.ts";
 import { splitBySize } from "./patterns/split-by-size.ts";
+import { SnapshotLostError } from "./patterns/store-pages.ts";
 import { hasKeys } from "./patterns/stores.ts";
 import { readLines } from "./read-lines.ts";
 import { hash52 } from "./resume-check.ts";
@@ -183,6 +184,7 @@ async function listRecords(
     "GET /bloom-sstable/stores/{store}/idempotency-records",
     { path: { store }, query: { cursor, ...(snapshot !== undefined && { snapshot }) } },
   );
+  if (error?.code === "bad_cursor") throw new SnapshotLostError(error.detail);
   if (data === undefined) throw toFailure(error);
   return data;
 }

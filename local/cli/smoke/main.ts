@@ -63,7 +63,8 @@ The report shows what the health check returns, or warns that it is not served. 
 
 All names start with ${RESOURCE_NAME}. Test data is deleted at the end, except for an empty store and lock space.
 The key needs the read and write scopes, and boards and topics remain unless it also has the admin scope.
-Pausing a group is checked only with that scope.
+Pausing a group is checked only with that scope. With operator too, on Cloudflare and without R2, a throwaway
+store is rewound and brought back.
 The output contains no keys or addresses.
 
 --redis tests what Upstash does not document: its Lua dialect, the format of scores and errors, stale reads, and the

@@ -9,6 +9,7 @@ import { keyValueChecks, SHARD_STATES_CHECK } from "./checks/key-value.ts";
 import { BOARD_CHECKS } from "./checks/leaderboard.ts";
 import { STREAM_CHECKS } from "./checks/line-streams.ts";
 import { LIMIT_CHECKS } from "./checks/rate-limiting.ts";
+import { REWIND_CHECK } from "./checks/rewind.ts";
 import { SESSION_CHECKS } from "./checks/session-store.ts";
 
 /**
@@ -88,7 +89,10 @@ export const PROBES: readonly Probe[] = [
     pattern: "bloom-sstable",
     needs: [],
     steps: (kv, { name, key }) => keyValueSteps(kv.store(name), key),
-    checks: keyValueChecks("/bloom-sstable/stores/{store}", (kv, store) => kv.store(store)),
+    checks: [
+      ...keyValueChecks("/bloom-sstable/stores/{store}", (kv, store) => kv.store(store)),
+      REWIND_CHECK,
+    ],
     distance: { to: "a Durable Object", step: "read", timing: "do" },
   },
 ];

@@ -36,6 +36,7 @@ export function formatReport({ facts, outcomes, findings, secrets }: Results): s
     table(outcomes),
     ...latencySections(outcomes),
     redisFindings(findings, redact),
+    ...outcomes.flatMap(({ notes }) => notes.map(redact)),
     ...leftoverNotes(outcomes, redact),
     ...failures(outcomes, redact),
     `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`,
@@ -81,13 +82,14 @@ const row = (name: string, ...cells: readonly string[]) =>
 const msText = (ms: number) => `${Math.round(ms)} ms`;
 
 function table(outcomes: readonly Outcome[]): string {
-  const rows = outcomes.map(({ probe, times, firstWriteMs, lacks, checksPassed, failures }) => {
+  const rows = outcomes.map((outcome) => {
+    const { probe, times, firstWriteMs, lacks, checksPassed, checksSkipped, failures } = outcome;
     const [failure] = failures;
     if (failure !== undefined) {
       const more = failures.length > 1 ? `, and ${failures.length - 1} more` : "";
       return `${row(probe.pattern)}   ${failure.step} failed: ${failure.code}${more}`;
     }
-    const checks = `${checksPassed} of ${probe.checks.length}`;
+    const checks = `${checksPassed} of ${probe.checks.length - checksSkipped}`;
     if (lacks !== null) {
       const what = checksPassed === 0 ? "skipped" : `${checks} checks passed, the rest skipped`;
       return `${row(probe.pattern)}   ${what}: no ${lacks} is configured`;

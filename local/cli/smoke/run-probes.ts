@@ -39,6 +39,9 @@ export interface Outcome {
   /** The missing database that caused the rounds to be skipped, if any. */
   readonly lacks: Database | null;
   checksPassed: number;
+  /** Checks that the deployment or the API key does not allow. */
+  checksSkipped: number;
+  readonly notes: string[];
   /** A failed round ends the pattern's run. A failed check does not. */
   readonly failures: Failure[];
   /** The failure that prevented test data from being deleted, if any. */
@@ -87,6 +90,8 @@ function createRun(probe: Probe, names: Names, options: SmokeOptions) {
     distanceMs: null,
     lacks: findMissing(probe.needs),
     checksPassed: 0,
+    checksSkipped: 0,
+    notes: [],
     failures,
     leftover: null,
     requestsMax: 0,
@@ -137,8 +142,14 @@ function createRun(probe: Probe, names: Names, options: SmokeOptions) {
         if (findMissing(needs) !== null) continue;
         if (signal.aborted) return void failures.push(STOPPED_FAILURE);
         try {
-          await run({ ...names, kv, service, defer: (cleanUp) => cleanUps.push(cleanUp) });
-          outcome.checksPassed += 1;
+          const result = await run({
+            ...names,
+            kv,
+            service,
+            defer: (cleanUp) => cleanUps.push(cleanUp),
+            note: (line) => outcome.notes.push(line),
+          });
+          outcome[result === "skipped" ? "checksSkipped" : "checksPassed"] += 1;
         } catch (error) {
           failures.push(toFailure(name, error));
         }

@@ -277,6 +277,8 @@ describe("npm run smoke", () => {
           distanceMs: probe.distance?.timing === "do" ? objectMs : 3,
           lacks: null,
           checksPassed: probe.checks.length,
+          checksSkipped: 0,
+          notes: [],
           failures: [],
           leftover,
           requestsMax: 1,

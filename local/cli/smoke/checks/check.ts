@@ -22,6 +22,8 @@ export interface Fixture extends Names {
   readonly service: ClientOptions;
   /** Registers a cleanup. Cleanups run at the end in reverse order, even after a failure. */
   defer(cleanUp: () => Promise<unknown>): void;
+  /** Adds a line to the report. */
+  note(line: string): void;
 }
 
 export interface Check {
@@ -29,7 +31,7 @@ export interface Check {
   /** The check is skipped on a deployment that lacks one of these databases. Defaults to those of its pattern. */
   readonly needs?: readonly Database[];
   /** Must tolerate the leftovers of a run that was killed, or that had no `admin` scope. */
-  run(fixture: Fixture): Promise<void>;
+  run(fixture: Fixture): Promise<void> | Promise<"skipped" | undefined>;
 }
 
 /** The TTL of test data, so that anything a killed run leaves behind expires, in patterns that support a TTL. */
