@@ -99,6 +99,18 @@ export const problem = defineProblems({
   },
 });
 
+export function noCandidate(
+  lagging: readonly { readonly replica: string; readonly lagMs: number }[],
+): ErrorReply {
+  if (lagging.length === 0) return problem("no_candidate");
+  const lags = lagging.map(
+    ({ replica, lagMs }) => `"${replica}" lags by ${Math.ceil(lagMs / 1_000)} s`,
+  );
+  return problem("no_candidate", {
+    detail: `The primary still responds, so only a replica that has all its data can take over, but ${lags.join(", and ")}. Nothing was promoted. Retry when GET /sharding-replica/shards shows no lag.`,
+  });
+}
+
 /** The newest change of a replica that has received no write dates from 1970. */
 const NO_WRITE_MS = 10 * 365 * 86_400_000;
 

@@ -4,7 +4,7 @@ import { type Call, endpoint } from "../../http/endpoint.ts";
 import { json } from "../../http/reply.ts";
 import { callDirectory, DataLost } from "../directory-calls.ts";
 import { toMember } from "../redis/records.ts";
-import { shardStates } from "../shard-states.ts";
+import { readReplicaLags, shardStates } from "../shard-states.ts";
 import {
   ADD_SHARD,
   BOOTSTRAP,
@@ -15,7 +15,7 @@ import {
   REMOVE_SHARD,
   ROLL_BACK,
 } from "./endpoints.ts";
-import { mayLoseWrites, problem } from "./problems.ts";
+import { mayLoseWrites, noCandidate, problem } from "./problems.ts";
 import { createContext, type RequestContext } from "./request-context.ts";
 
 /**
@@ -84,10 +84,13 @@ export const shardRoutes = [
     call.deps.extendDeadline(FAILOVER_TIMEOUT_MS);
     const { id } = call.params;
     const options = { ...WRITE_CALL_OPTIONS, timeoutMs: FAILOVER_TIMEOUT_MS };
-    const { directory } = createContext(call);
-    const reply = await callDirectory(directory, options, (stub) => stub.promote(id, call.body));
+    const context = createContext(call);
+    const reply = await callDirectory(context.directory, options, (stub) =>
+      stub.promote(id, call.body),
+    );
     if (reply.kind === "data_lost") throw new DataLost();
     if (reply.kind === "may_lose_writes") return mayLoseWrites(reply);
+    if (reply.kind === "no_candidate") return noCandidate(await findLaggingReplicas(context, id));
     if (reply.kind !== "promoted") return problem(reply.kind);
     return json({ promoted: reply.replica, lostAtMost: { ...reply.lostAtMost } }, 202);
   }),
@@ -126,4 +129,15 @@ function membershipState({ migration }: Overview, shard: string, slots: number):
 /** Extracts the replica ID from the database name `shard/<shard>/replica/<id>`. */
 function parseReplicaId(database: string): string {
   return database.slice(database.lastIndexOf("/") + 1);
+}
+
+/** Only explains a rejection, which must not turn into another error if the lags cannot be read. */
+async function findLaggingReplicas(context: RequestContext, id: string) {
+  const overview = await fetchOverview(context).catch(() => null);
+  if (overview === null) return [];
+  const shards = overview.map.shards.filter((shard) => shard.id === id);
+  const lags = await readReplicaLags(context, { ...overview.map, shards });
+  return lags
+    .filter(({ lagMs }) => lagMs > 0)
+    .map(({ database, lagMs }) => ({ replica: parseReplicaId(database), lagMs }));
 }
