@@ -8,7 +8,12 @@ import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts
 import { readCommandLine } from "../../command-support/command-line.ts";
 import { commandText } from "../../command-support/install-location.ts";
 import { onStopSignal } from "../../command-support/stop-signals.ts";
-import { findService, ServiceNotFoundError, TARGET_OPTIONS } from "../target/find-service.ts";
+import {
+  findService,
+  KEY_VARIABLE,
+  ServiceNotFoundError,
+  TARGET_OPTIONS,
+} from "../target/find-service.ts";
 import { findTarget, TargetError } from "../target/find-target.ts";
 import { startConsole } from "./server.ts";
 
@@ -33,7 +38,7 @@ const { options } = readCommandLine({
     },
     data: { kind: "text", value: "DIR", help: `as for ${commandText("start")}` },
   },
-  more: `The Worker needs the mount from edge-kv-patterns/tooling. The key's scopes decide what you can change: read only browses.
+  more: `The Worker needs the mount from edge-kv-patterns/tooling. The key's scopes decide what you can change: read only browses, without the payloads, keys and errors of messages.
 If the key lists the operator scope, you can switch tenants on the page, unless you pass --tenant.
 The key stays in this process. The printed link has a token instead, which is valid until the command ends.
 Exit code: 0 stopped, ${EXIT.failed} the Worker or the port cannot be used, ${EXIT.usage} invalid arguments.`,
@@ -48,6 +53,10 @@ try {
   });
   onStopSignal(() => void close());
   const served = target.mount === null ? "the full service" : target.patterns.join(", ");
+  if (process.env[KEY_VARIABLE] && options.target === null && options.key === null)
+    process.stdout.write(
+      `Using the development key: ${KEY_VARIABLE} applies only with --target.\n`,
+    );
   process.stdout.write(
     `Connected to ${target.url} (${served}).\n\nConsole: ${link}\n\nPress Ctrl-C to stop.\n`,
   );

@@ -23,7 +23,7 @@ export const TARGET_OPTIONS = {
   key: {
     kind: "text",
     value: "KEY",
-    help: `its API key (default: the environment variable ${KEY_VARIABLE})`,
+    help: `its API key (default: with --target, the environment variable ${KEY_VARIABLE}, and otherwise the key of the local app or stack)`,
   },
 } as const;
 
@@ -50,8 +50,7 @@ export class ServiceNotFoundError extends Error {
 }
 
 /**
- * Finds the service's URL and API key. The key of a local app or stack takes precedence over `KV_KEY`, which usually
- * belongs to a deployment.
+ * Finds the service's URL and API key. `KV_KEY` usually belongs to a deployment, so it applies only with `--target`.
  *
  * @throws ServiceNotFoundError
  */
@@ -62,7 +61,7 @@ export function findService({ target, key, data }: ServiceOptions): FoundService
     const local = [app, stack].find((one) => one !== null && isSameServer(one.url, target));
     return {
       url: app !== null && local === app && new URL(target).pathname === "/" ? app.url : target,
-      key: key ?? local?.key ?? process.env[KEY_VARIABLE] ?? "",
+      key: key ?? (process.env[KEY_VARIABLE] || local?.key) ?? "",
       stack: local === stack ? stack : null,
       isLocal: local !== undefined,
     };
