@@ -117,13 +117,10 @@ function findTag({ operation }: EndpointSpec): string {
 }
 
 function buildSecurity(spec: EndpointSpec): Record<string, string[]>[] {
-  const { scope, additionalScope, credential, guest } = spec;
+  const { scope, credential, guest } = spec;
   const cookie = credential && { [credential.scheme]: [] };
   if (scope === null) return cookie === undefined ? [] : [cookie];
-  return [
-    { apiKey: additionalScope === undefined ? [scope] : [scope, additionalScope], ...cookie },
-    ...(guest === undefined ? [] : [{ [guest.scheme]: [] }]),
-  ];
+  return [{ apiKey: [scope], ...cookie }, ...(guest === undefined ? [] : [{ [guest.scheme]: [] }])];
 }
 
 function buildOperation(spec: EndpointSpec, order: number): Operation {

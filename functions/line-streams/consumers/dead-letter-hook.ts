@@ -100,7 +100,10 @@ export class DeadLetterHook {
       isLast = attempts >= ATTEMPTS_MAX;
       if (isLast) remove();
       if (stored !== null) {
-        const letter: ConsumedDeadLetter = { ...JSON.parse(serializeDeadLetter(stored)), tenant };
+        const letter: ConsumedDeadLetter = {
+          ...JSON.parse(serializeDeadLetter(stored, false)),
+          tenant,
+        };
         await runWithTimeout((signal) => onDeadLetter(letter, signal), undefined, timeoutMs);
       }
       remove();

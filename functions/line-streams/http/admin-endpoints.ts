@@ -123,7 +123,6 @@ export const DEAD_LETTERS = {
   summary:
     "List dead letters: messages that used up maxDeliveries or failed permanently, each with its last error",
   scope: "read",
-  additionalScope: "write",
   mutates: false,
   params: GroupParams,
   query: LettersQuery,

@@ -24,7 +24,7 @@ import {
   REMOVE_CONSUMER,
   STATS,
 } from "./admin-endpoints.ts";
-import { serializeDeadLetter } from "./message-json.ts";
+import { isRedactedFor, serializeDeadLetter } from "./message-json.ts";
 import { reject } from "./problems.ts";
 import { createContext } from "./request-context.ts";
 
@@ -92,7 +92,8 @@ export const adminRoutes = [
     if (cursor !== undefined && after === null) return reject("bad_cursor");
     const page = await readLetters(createContext(call), call.params, { limit, after });
     if (page.kind !== "letters") return reject(page.kind);
-    const letters = page.letters.map(serializeDeadLetter).join(",");
+    const isRedacted = isRedactedFor(call);
+    const letters = page.letters.map((one) => serializeDeadLetter(one, isRedacted)).join(",");
     return jsonText(`{"deadLetters":[${letters}],"cursor":${JSON.stringify(page.cursor)}}`);
   }),
   endpoint("POST /topics/{topic}/groups/{group}/dead-letters/redrive", REDRIVE, async (call) => {

@@ -3,6 +3,8 @@
  * Serializes messages as JSON, leaving the text of each payload unchanged.
  */
 
+import { hasScope } from "../../../shared/config/scopes-and-tenants.ts";
+import type { Call } from "../../http/endpoint.ts";
 import { parseProducedAt } from "../identifiers/message-id.ts";
 import { encodeReceipt } from "../identifiers/receipt.ts";
 import type { ListedMessage } from "../listings.ts";
@@ -23,22 +25,34 @@ export function serializeMessage(message: Delivery): string {
   });
 }
 
-export function serializeDeadLetter(letter: DeadLetter): string {
-  const { id, partition, key, payload, deliveries, consumer, producedAtMs, diedAtMs } = letter;
-  const times = { producedAt: producedAtMs, diedAt: diedAtMs };
-  return withRawPayload({ id, partition, key }, payload, {
+/** Payloads, keys and errors can hold users' data, so only a caller that may consume the messages sees them in a list. */
+export function isRedactedFor({ principal, spec }: Call): boolean {
+  return !hasScope(principal.scopes, "write", spec.operation);
+}
+
+export function serializeDeadLetter(letter: DeadLetter, isRedacted: boolean): string {
+  const { id, partition, key, payload, deliveries, consumer, lastError } = letter;
+  const listed = {
+    id,
+    partition,
+    key,
+    payload,
     deliveries,
     consumer,
     cause: "max_deliveries",
-    lastError: letter.lastError,
+    lastError,
     permanent: letter.isPermanent || undefined,
-    ...times,
-  });
+    producedAt: letter.producedAtMs,
+    diedAt: letter.diedAtMs,
+  };
+  return serializeListedMessage(listed, isRedacted);
 }
 
-export function serializeListedMessage(message: ListedMessage): string {
+export function serializeListedMessage(message: ListedMessage, isRedacted: boolean): string {
   const { id, partition, key, payload, ...details } = message;
-  return withRawPayload({ id, partition, key }, payload, details);
+  if (!isRedacted) return withRawPayload({ id, partition, key }, payload, details);
+  const hidden = { key: null, payload: null, lastError: undefined, redacted: true };
+  return JSON.stringify({ ...message, ...hidden });
 }
 
 function withRawPayload(head: object, payload: string, tail: object): string {

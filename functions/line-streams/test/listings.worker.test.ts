@@ -14,6 +14,8 @@ const app = new Hono()
   .route("/line-streams", lineStreams());
 
 let topic: string;
+/** A topic with one dead letter. */
+let failed: string;
 /** The two messages of each list. */
 let expected: Record<string, readonly object[]>;
 
@@ -34,6 +36,20 @@ beforeAll(async () => {
   const { messages } = (await poll(topic, { consumer: "ann b", max: 2 })).body;
   const receipts = messages.map(({ receipt }: { receipt: string }) => receipt);
   await call("POST", `${topic}/groups/g/nack`, { body: { receipts, error: "Full" } });
+
+  failed = await topicWithGroup();
+  await call("POST", `${failed}/messages`, { body: MESSAGE });
+  const [{ receipt }] = (await poll(failed, { consumer: "ann b" })).body.messages;
+  const failure = { receipts: [receipt], error: "Full", permanent: true };
+  await call("POST", `${failed}/groups/g/nack`, { body: failure });
+});
+
+const redact = (row: object) => ({
+  ...row,
+  key: null,
+  payload: null,
+  lastError: undefined,
+  redacted: true,
 });
 
 describe.for(LISTS)("GET %s", (list) => {
@@ -55,20 +71,34 @@ describe.for(LISTS)("GET %s", (list) => {
   });
 
   it.for([
-    ["read", 403],
-    ["write", 403],
-    ["read admin operator", 403],
-    ["line-streams:read leaderboard:write", 403],
-    ["read write", 200],
-    ["line-streams:read line-streams:write", 200],
-  ] as const)("with the scopes %s returns %i", async ([scopes, status]) => {
+    ["read", "redacted"],
+    ["write", "nothing"],
+    ["read admin operator", "redacted"],
+    ["line-streams:read leaderboard:write", "redacted"],
+    ["read write", "whole"],
+    ["line-streams:read line-streams:write", "whole"],
+  ] as const)("with the scopes %s returns %s", async ([scopes, shown]) => {
     const [key] = JSON.parse(String(Reflect.get(env, "API_KEYS")));
     const API_KEYS = JSON.stringify([{ ...key, scopes: scopes.split(" ") }]);
     const init = { headers: { Authorization: `Bearer ${inject("apiKey")}` } };
     for (const mount of ["", "/_kv"]) {
-      for (const payloads of [list, "groups/g/dead-letters"]) {
-        const path = `${mount}/line-streams/topics/${topic}/${payloads}`;
-        expect((await app.request(path, init, { ...env, API_KEYS }, CONTEXT)).status).toBe(status);
+      const get = (path: string) =>
+        app.request(`${mount}/line-streams/topics/${path}`, init, { ...env, API_KEYS }, CONTEXT);
+      // A search would reveal which messages have a key.
+      expect((await get(`${topic}/${list}?key=a`)).status).toBe(shown === "whole" ? 200 : 403);
+      for (const path of [
+        `${topic}/${list}`,
+        `${topic}/messages`,
+        `${failed}/groups/g/dead-letters`,
+      ]) {
+        const response = await get(path);
+        expect(response.status).toBe(shown === "nothing" ? 403 : 200);
+        if (shown === "nothing") continue;
+        const { body } = await call("GET", path);
+        const name = "messages" in body ? "messages" : "deadLetters";
+        expect(body[name]).not.toEqual([]);
+        const rows = shown === "whole" ? body[name] : body[name].map(redact);
+        expect(await response.json()).toEqual({ [name]: rows, cursor: null });
       }
     }
   });

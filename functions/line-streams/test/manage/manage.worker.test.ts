@@ -117,7 +117,8 @@ it.for([
   ["POST", "groups/g/retry-now", ["write"], { id: "1-0-63", deliveries: 1 }],
   ["POST", "deliver-now", ["write"], { id: "delayed-1-63", deliverAt: 1 }],
   ["PUT", "groups/g/paused", ["admin"], { paused: true }],
-  ["GET", "messages", ["read", "write"], undefined],
+  ["GET", "messages", ["read"], undefined],
+  ["GET", "messages?key=a", ["read", "write"], undefined],
 ] as const)("%s %s needs %j", async ([method, path, needed, body]) => {
   const url = `/topics/${await topicWithGroup()}/${path}`;
   const all = ["read", "write", "admin"] as const;

@@ -8,7 +8,7 @@ import { splitOptions } from "../../methods/options.ts";
 import { type PageOptions, type Pages, paginate, type Timing } from "../../methods/pages.ts";
 
 export interface MessageListOptions extends PageOptions {
-  /** Only the messages with this key. A page searches up to 1,000 messages (`inFlight`: 100), so it can be empty without being the last. */
+  /** Only the messages with this key. A page searches up to 1,000 messages (`inFlight`: 100), so it can be empty without being the last. An API key needs the scope `write`. */
   readonly key?: string;
   /** Messages per page, at most 100. Default: 100. */
   readonly limit?: number | undefined;
@@ -35,6 +35,8 @@ export interface ListedMessage<Payload = unknown> {
   key: string | null;
   /** The JSON that was sent. */
   payload: JsonOf<Payload>;
+  /** Present if the API key lacks the scope `write`. `key` and `payload` are then `null`, and `lastError` is absent. */
+  redacted?: true;
   /** When it entered the topic, in Unix milliseconds. */
   producedAt: number;
 }

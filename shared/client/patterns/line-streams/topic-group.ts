@@ -73,12 +73,12 @@ export interface Group<Payload = unknown> {
    * await mails.discard({ all: true });
    */
   discard(options: DiscardOptions): Promise<{ discarded: number }>;
-  /** Lists the messages that the group has not received yet, by partition and oldest first. An API key needs both `read` and `write`. */
+  /** Lists the messages that the group has not received yet, by partition and oldest first. */
   waiting(
     options?: MessageListOptions,
   ): Pages<MessagePage<ListedMessage<Payload>>, ListedMessage<Payload>>;
   /**
-   * Lists the messages that the group has received and not finished, oldest first. An API key needs both `read` and `write`.
+   * Lists the messages that the group has received and not finished, oldest first.
    *
    * @example
    * for await (const { state, lastError } of mails.inFlight({ key: customerId }))
@@ -167,6 +167,8 @@ export type DeadLetter<Payload = unknown> = {
   key: string | null;
   /** The JSON that was sent. */
   payload: JsonOf<Payload>;
+  /** Present if the API key lacks the scope `write`. `key` and `payload` are then `null`, and `lastError` is absent. */
+  redacted?: true;
   /** How often it was delivered. */
   deliveries: number;
   /** The consumer that received it last. */
