@@ -8,7 +8,7 @@ import { METADATA_CONTENT_TYPE } from "../../../shared/client/patterns/key-value
 import { kvNamespace } from "../../adapters/kv-namespace/index.ts";
 import storeDriver from "../../adapters/unstorage/index.ts";
 import { unwrap } from "../view/unwrap.ts";
-import { command, dismissErrorDialog, press } from "./data-steps.ts";
+import { command, confirm, dismissErrorDialog, press } from "./data-steps.ts";
 import { useConsole, violations } from "./in-browser.ts";
 
 const BOARD = "/leaderboard/boards/{board}";
@@ -76,11 +76,16 @@ describe("the console", { tags: "browser" }, () => {
       expect(await driver.getItem("item")).toBe('{"a":2}');
     });
 
-    it.for([
-      { bytes: [0xff, 1], metadata: { a: 1 } },
-      { bytes: [65, 13, 66, 10], metadata: undefined },
-    ])("but offers no edit of the bytes $bytes", async ({ bytes, metadata }, { expect }) => {
-      await links().put("bytes", Uint8Array.from(bytes), { metadata });
+    it("and keeps the ending of each line", async ({ expect }) => {
+      await links().put("mixed", "a\r\nb\nc\rd");
+      await save(await showKey("mixed"), {});
+      expect(await links().get("mixed")).toBe("a\r\nb\nc\rd");
+      await save(await showKey("mixed"), { Value: "a\nx\nc\nd" });
+      expect(await links().get("mixed")).toBe("a\r\nx\nc\rd");
+    });
+
+    it("but offers no edit of bytes", async ({ expect }) => {
+      await links().put("bytes", Uint8Array.of(0xff, 1), { metadata: { a: 1 } });
       const page = await showKey("bytes");
       await page.getByRole("button", { name: "Delete", exact: true }).waitFor();
       expect(await page.getByRole("button", { name: "Edit" }).count()).toBe(0);
@@ -159,7 +164,7 @@ describe("the console", { tags: "browser" }, () => {
     }
   });
 
-  describe("redrives all dead letters", () => {
+  describe("redrives or discards all dead letters", () => {
     /** A group with this many dead letters, and its page. */
     async function failingGroup(topic: string, count: number) {
       const [kv, path] = [client(), { topic, group: "mail" }];
@@ -183,23 +188,22 @@ describe("the console", { tags: "browser" }, () => {
       return { send, failAll, page, group: kv.topic(topic).group("mail") };
     }
 
-    it("once each, even if they fail again, and none that died after the click", async ({
+    it("once each, even if they fail again, and none that died after it asked", async ({
       expect,
     }) => {
       const { send, failAll, page } = await failingGroup("outage", 1_050);
       let redelivered = 0;
       const progress: string[] = [];
-      await page.route(/dead-letters\?.*limit=100/, async (route) => {
-        await send(1);
-        await failAll();
-        await route.continue();
-      });
       await page.route("**/redrive", async (route) => {
         redelivered += await failAll();
         progress.push(await page.getByText("Keep this tab open.").innerText());
         await route.continue();
       });
       await press(page, "Redrive all");
+      await page.getByText("1,050 dead letters of mail will be redelivered.").waitFor();
+      await send(11);
+      await failAll();
+      await confirm(page);
       await page.getByText("Redrove 1,050 of 1,050 dead letters.").waitFor();
       expect(redelivered + (await failAll())).toBe(1_050);
       expect([progress.length, progress.at(-1)]).toEqual([
@@ -207,8 +211,17 @@ describe("the console", { tags: "browser" }, () => {
         expect.stringContaining("Redriving: 1,000 of 1,050"),
       ]);
       expect(await violations(page)).toEqual([]);
-      await command(page, "Discard all");
-      await page.getByText("Discarded 1,061 dead letters.").waitFor();
+    });
+
+    it("but discards only those that it has counted", async ({ expect }) => {
+      const { send, failAll, page, group } = await failingGroup("counted", 50);
+      await press(page, "Discard all");
+      await page.getByText("50 dead letters of mail will be permanently deleted").waitFor();
+      await send(3);
+      await failAll();
+      await confirm(page);
+      await page.getByText("Discarded 50 of 50 dead letters.").waitFor();
+      expect((await group.deadLetters()).deadLetters).toHaveLength(3);
     });
 
     it("or says how many, and why not the others", async () => {
@@ -220,9 +233,12 @@ describe("the console", { tags: "browser" }, () => {
         if (requests === 4) await group.discard({ all: true });
         await route.continue();
       });
-      await press(page, "Redrive all");
-      await page.getByText("Stopped after redriving 100 of 250 dead letters.").waitFor();
-      await press(page, "Redrive all");
+      await command(page, "Redrive all");
+      const reloaded = page.waitForResponse(/dead-letters\?/);
+      await dismissErrorDialog(page, "Stopped after redriving 100 of 250 dead letters.");
+      await reloaded;
+      await page.getByText("150 dead letters").first().waitFor();
+      await command(page, "Redrive all");
       await page
         .getByText("Redrove 100 of 150 dead letters. The others were already gone")
         .waitFor();

@@ -181,7 +181,7 @@ describe("the console", { tags: "browser" }, () => {
     await page.getByRole("alert").getByText("API key is not valid").waitFor();
     const field = page.getByLabel("API key");
     await field.fill("wrong-too");
-    await Promise.all([page.waitForResponse(/metrics/), field.press("Enter")]);
+    await Promise.all([page.waitForResponse(/tenants/), field.press("Enter")]);
     expect(await violations(page)).toEqual([]);
     await field.fill(started.stack.key);
     await field.press("Enter");

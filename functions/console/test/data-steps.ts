@@ -39,8 +39,11 @@ export async function command(
   await press(page, button);
   const dialog = page.getByRole("dialog");
   for (const [label, text] of Object.entries(fields)) await dialog.getByLabel(label).fill(text);
-  await dialog.getByRole("button").first().press("Enter");
+  await confirm(page);
 }
+
+export const confirm = (page: Page) =>
+  page.getByRole("dialog").getByRole("button").first().press("Enter");
 
 /** Waits for the dialog to show an error, and closes it. */
 export async function dismissErrorDialog(page: Page, text: string): Promise<void> {

@@ -29,10 +29,13 @@ it("shows what waits in a store, since when and why", { tags: "browser" }, async
   await topic.group("emails", { maxDeliveries: 3 }).deadLetters();
   await topic.send("fills the topic");
   const send = [1, 2].map((payload) => ({ topic: "new orders", payload }));
-  await kv.store("shop").batch([{ put: { key: "order", value: 1 } }], { send });
+  await kv.store("shop").set("price", 7);
 
   const page = await open("reader");
   await page.evaluate('location.hash = "#/bloom-sstable/data/shop"');
+  await page.getByRole("link", { name: "price" }).waitFor();
+  await kv.store("shop").batch([{ put: { key: "order", value: 1 } }], { send });
+  await page.getByRole("link", { name: "shop 2 unsent messages" }).waitFor();
   const table = page.getByRole("region", { name: "Unsent messages" });
   await table.getByText("The topic is full").waitFor();
   expect(await table.getByRole("cell").allInnerTexts()).toEqual([
@@ -45,4 +48,5 @@ it("shows what waits in a store, since when and why", { tags: "browser" }, async
 
   await kv.topic("new orders").destroy();
   await table.waitFor({ state: "detached" });
+  await page.getByRole("link", { name: "shop", exact: true }).waitFor();
 });

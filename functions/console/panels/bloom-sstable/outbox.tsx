@@ -1,7 +1,8 @@
 /** @module The messages that a store's batches have committed, and that are not in their topics yet. */
 
+import { useRef } from "preact/hooks";
 import type { DataProps } from "../../app/panels.ts";
-import { Loaded } from "../../view/data/data-loader.tsx";
+import { Loaded, refresh } from "../../view/data/data-loader.tsx";
 import { displayName } from "../../view/data/display-name.ts";
 import { formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { formatDuration } from "../../view/format.ts";
@@ -22,15 +23,22 @@ const REASONS: Readonly<Record<string, string>> = {
 
 /** Shows nothing while no message waits. The store's other sections report why its statistics cannot be loaded. */
 export function Outbox({ kv, store }: Pick<DataProps, "kv"> & { readonly store: string }) {
+  const wasEmpty = useRef<boolean | null>(null);
   const load = async () => {
     const { data } = await kv.request("GET /bloom-sstable/stores/{store}/stats", {
       path: { store },
     });
+    if (data !== undefined) {
+      const isEmpty = data.outbox.length === 0;
+      // The list of stores marks those with unsent messages.
+      if (wasEmpty.current === !isEmpty) refresh();
+      wasEmpty.current = isEmpty;
+    }
     const nowMs = Date.now();
     return { data: (data?.outbox ?? []).map((row) => ({ ...row, sinceMs: nowMs - row.oldestMs })) };
   };
   return (
-    <Loaded load={load} isQuiet pollDelayMs={(rows) => (rows.length > 0 ? POLL_MS : undefined)}>
+    <Loaded load={load} isQuiet pollDelayMs={() => POLL_MS}>
       {(rows) =>
         rows.length > 0 && (
           <>

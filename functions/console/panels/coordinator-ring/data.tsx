@@ -4,6 +4,7 @@
  */
 import type { DataProps } from "../../app/panels.ts";
 import { Command } from "../../view/data/command-button.tsx";
+import { checkUnchanged } from "../../view/data/conflicts.ts";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
 import { Fold, formatTime, Table } from "../../view/data/layout-parts.tsx";
@@ -49,11 +50,13 @@ export function Data({ kv }: DataProps) {
 }
 
 function Nodes({ kv }: Pick<DataProps, "kv">) {
+  const read = () => kv.request("GET /coordinator-ring/ring");
+  const acceptLoss = async (shownLost: number) => {
+    await checkUnchanged("these partitions", read(), ({ lost }) => lost === shownLost);
+    return kv.request("POST /coordinator-ring/recover", { body: { acceptLoss: true } });
+  };
   return (
-    <Loaded
-      load={() => kv.request("GET /coordinator-ring/ring")}
-      pollDelayMs={({ copying }) => (copying > 0 ? 1_000 : 5_000)}
-    >
+    <Loaded load={read} pollDelayMs={({ copying }) => (copying > 0 ? 1_000 : 5_000)}>
       {({ nodes, partitions, copying, lost }) => (
         <>
           <p>
@@ -97,9 +100,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
                 scope="operator"
                 isHarmful
                 description={`${lost} partitions have lost their data on two nodes. They will be served again from the third node. Anything missing there is lost.`}
-                run={() =>
-                  kv.request("POST /coordinator-ring/recover", { body: { acceptLoss: true } })
-                }
+                run={() => acceptLoss(lost)}
                 done="The loss is accepted."
               />
             )}

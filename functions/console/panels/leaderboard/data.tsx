@@ -10,7 +10,12 @@ import { linkTo } from "../../app/hash-route.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Browser, type ListEntry } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
-import { checkUnchanged, describeConflict, throwOnConflict } from "../../view/data/conflicts.ts";
+import {
+  checkExists,
+  checkUnchanged,
+  describeConflict,
+  throwOnConflict,
+} from "../../view/data/conflicts.ts";
 import { Loaded, type LoadResult } from "../../view/data/data-loader.tsx";
 import { displayName } from "../../view/data/display-name.ts";
 import { parseJsonInput } from "../../view/data/format-value.ts";
@@ -87,7 +92,6 @@ function StoredBoard({
   found,
 }: Pick<DataProps, "kv" | "at"> & { readonly found: Board }) {
   const { board, windows, order, mode } = found;
-  const name = displayName(board);
   const rankings = listRankings(found);
   const ranking = rankings.find(({ id }) => id === rankingId) ?? ALL_TIME;
   const [path, { query }] = [{ board }, ranking];
@@ -147,27 +151,41 @@ function StoredBoard({
         <Friends key={ranking.id} {...{ kv, path, ranking }} />
       </Fold>
       <Fold title="Empty or delete the board" scope="admin">
+        <EmptyOrDelete kv={kv} path={path} />
+      </Fold>
+    </>
+  );
+}
+
+function EmptyOrDelete({ kv, path }: Omit<RankingProps, "ranking">) {
+  const name = displayName(path.board);
+  const readTop = () => kv.request(`GET ${BOARD}/top`, { path, query: { limit: 1 } });
+  const checkTotal = (shown: number) =>
+    checkUnchanged("this board's members", readTop(), ({ total }) => total <= shown);
+  return (
+    <Loaded load={readTop}>
+      {({ total }) => (
         <div class="actions">
           <Command
             label="Remove all entries"
             scope="admin"
             isHarmful
-            description={`All scores on ${name} will be removed from all rankings. This cannot be undone. The board remains and accepts new scores.`}
-            run={() => kv.request(`POST ${BOARD}/reset`, { path })}
+            description={`The scores of ${formatCount(total, "member")} will be removed from all rankings of ${name}. This cannot be undone. The board remains and accepts new scores.`}
+            run={() => checkTotal(total).then(() => kv.request(`POST ${BOARD}/reset`, { path }))}
             done={`${name} is empty.`}
           />
           <Command
             label={`Delete ${name}`}
             scope="admin"
             isHarmful
-            description={`The board ${name} will be deleted with all its entries. This cannot be undone. Submissions are rejected until it is created again.`}
-            run={() => kv.request(`DELETE ${BOARD}`, { path })}
+            description={`The board ${name} will be deleted with its ${formatCount(total, "member")}. This cannot be undone. Submissions are rejected until it is created again.`}
+            run={() => checkTotal(total).then(() => kv.request(`DELETE ${BOARD}`, { path }))}
             done={`${name} is deleted.`}
             closes
           />
         </div>
-      </Fold>
-    </>
+      )}
+    </Loaded>
   );
 }
 
@@ -181,6 +199,8 @@ interface Neighbours {
   /** Empty if the member has no score in the ranking. */
   readonly entries: Entries;
   readonly endsAt?: number | undefined;
+  /** Set if the member has no score in this ranking, but has an all-time score. */
+  readonly isRankedElsewhere?: boolean;
 }
 
 async function readNeighbours(props: MemberProps): Promise<LoadResult<Neighbours>> {
@@ -199,7 +219,15 @@ async function readNeighbours(props: MemberProps): Promise<LoadResult<Neighbours
     path,
     query: { ...query, limit: 1 },
   });
-  return { error, data: data && { entries: [], endsAt: data.endsAt } };
+  if (data === undefined) return { error };
+  const allTime = query.window && (await readNeighbours({ ...props, ranking: ALL_TIME }));
+  if (allTime?.error !== undefined) return allTime;
+  const isRankedElsewhere = Boolean(allTime?.data?.entries.length);
+  return { data: { entries: [], endsAt: data.endsAt, isRankedElsewhere } };
+}
+
+function isOnBoard({ entries, isRankedElsewhere = false }: Neighbours): boolean {
+  return entries.length > 0 || isRankedElsewhere;
 }
 
 function Member(props: MemberProps) {
@@ -213,6 +241,10 @@ function Member(props: MemberProps) {
     await checkUnchanged("this metadata", readNeighbours(props), isUnchanged);
     return kv.request(`PATCH ${BOARD}/members/{member}`, { path, body });
   };
+  const remove = async () => {
+    await checkExists(`${member} was already removed.`, readNeighbours(props), isOnBoard);
+    return kv.request(`DELETE ${BOARD}/members/{member}`, { path });
+  };
   return (
     <Loaded load={() => readNeighbours(props)}>
       {(shown) => {
@@ -220,7 +252,7 @@ function Member(props: MemberProps) {
         return (
           <>
             <div class="actions">
-              <SetScore {...props} score={score} endsAt={shown.endsAt} />
+              <SetScore {...props} score={score} shown={shown} />
               {score !== undefined && (
                 <>
                   <Command
@@ -235,7 +267,7 @@ function Member(props: MemberProps) {
                     label="Remove"
                     isHarmful
                     description={`${member} will be removed from all rankings of ${displayName(path.board)}, whatever the scores are by then. This cannot be undone. A new submission puts the member back on the board.`}
-                    run={() => kv.request(`DELETE ${BOARD}/members/{member}`, { path })}
+                    run={remove}
                     done={`${member} is removed.`}
                     closes
                   />
@@ -256,11 +288,14 @@ function Member(props: MemberProps) {
 
 interface SetScoreProps extends MemberProps {
   readonly score: number | undefined;
-  /** The end of the period whose score is shown. It still identifies that period if the user confirms after midnight. */
-  readonly endsAt: number | undefined;
+  readonly shown: Neighbours;
 }
 
-function SetScore({ kv, path, ranking: { label, query }, member, score, endsAt }: SetScoreProps) {
+function SetScore({ score, shown, ...props }: SetScoreProps) {
+  const { kv, path, member } = props;
+  const { label, query } = props.ranking;
+  // This still identifies the period that is shown if the user confirms after midnight.
+  const { endsAt } = shown;
   const ends = query.period === "previous" ? "ended" : "ends";
   const period = endsAt === undefined ? "" : `, which ${ends} on ${formatTime(endsAt)}`;
   return (
@@ -268,7 +303,10 @@ function SetScore({ kv, path, ranking: { label, query }, member, score, endsAt }
       label="Set the score"
       description={`This sets the score of ${member} in the ranking “${label}”${period}, even if the new score is worse. The other rankings keep their scores.`}
       fields={{ score: { label: "New score", value: score?.toString(), kind: "integer" } }}
-      run={(text) => {
+      run={async (text) => {
+        // A removal leaves no trace in a ranking where the member had no score, so `ifScore` would miss it.
+        if (shown.isRankedElsewhere)
+          await checkUnchanged("this member", readNeighbours(props), isOnBoard);
         // Without metadata, the stored metadata is retained, even if it has changed since it was shown.
         const scores = [{ member, score: Number(text("score")) }];
         const body = {

@@ -5,12 +5,12 @@ import { formatCount } from "../../../../shared/kernel/format-count.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Browser, type ListEntry, type Query } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
+import { checkExists, checkUnchanged } from "../../view/data/conflicts.ts";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { displayName } from "../../view/data/display-name.ts";
 import { parseJsonInput } from "../../view/data/format-value.ts";
 import { Facts, Fold, formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { formatDuration } from "../../view/format.ts";
-import { isAllowed } from "../../view/key-scopes.ts";
 import { DeadLetters } from "./dead-letters.tsx";
 import { KeySearch } from "./key-search.tsx";
 import { CancelSend, PauseOrResume } from "./message-commands.tsx";
@@ -63,7 +63,6 @@ export function Data({ kv }: DataProps) {
 
 function Topic({ kv, topic }: TopicProps) {
   const path = { topic };
-  const canList = isAllowed("write");
   const stats = () => kv.request(`GET ${TOPIC}/stats`, { path });
   const send = (text: (name: keyof typeof MESSAGE_FIELDS) => string) => {
     const [key, delayMs] = [text("key").trim(), Math.round(Number(text("minutes")) * MINUTE_MS)];
@@ -73,6 +72,14 @@ function Topic({ kv, topic }: TopicProps) {
       ...(key !== "" && { key }),
     };
     return kv.request(`POST ${TOPIC}/messages`, { path, body });
+  };
+  const destroy = async (shown: Readonly<Record<"messages" | "groups", number>>) => {
+    await checkUnchanged(
+      "this topic's messages or groups",
+      stats(),
+      (now) => now.length + now.delayed <= shown.messages && now.groups.length <= shown.groups,
+    );
+    return kv.request(`DELETE ${TOPIC}`, { path });
   };
   return (
     <Loaded load={stats}>
@@ -100,14 +107,14 @@ function Topic({ kv, topic }: TopicProps) {
               scope="admin"
               isHarmful
               description={`The topic ${displayName(topic)} will be deleted with its ${formatCount(length + delayed, "message")} and ${formatCount(groups.length, "group")}. This cannot be undone.`}
-              run={() => kv.request(`DELETE ${TOPIC}`, { path })}
+              run={() => destroy({ messages: length + delayed, groups: groups.length })}
               done={`${displayName(topic)} is deleted.`}
               closes
             />
             <CancelSend kv={kv} topic={topic} />
           </div>
           <KeySearch kv={kv} topic={topic} groups={groups}>
-            {canList && delayed > 0 && (
+            {delayed > 0 && (
               <Fold title="Delayed messages">
                 <DelayedMessages kv={kv} topic={topic} />
               </Fold>
@@ -129,7 +136,7 @@ function Topic({ kv, topic }: TopicProps) {
                 );
               }}
             </Browser>
-            {canList && length > 0 && (
+            {length > 0 && (
               <Fold title="Retained messages">
                 <RetainedMessages kv={kv} topic={topic} />
               </Fold>
@@ -165,8 +172,20 @@ function describeProblems(groups: readonly Group[]): string {
 
 function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Group) {
   const { lag, lagIsExact, pending, oldestPendingMs, dead, pausedAt } = stats;
-  const canList = isAllowed("write");
   const inFlightHeading = useRef<HTMLHeadingElement>(null);
+  const removeConsumer = async (consumer: string) => {
+    const path = { topic, group, consumer };
+    await checkExists(
+      `${consumer} has already left.`,
+      kv.request(`GET ${TOPIC}/stats`, { path }),
+      (now) =>
+        now.groups.some(
+          (one) =>
+            one.group === group && one.consumers.some((other) => other.consumer === consumer),
+        ),
+    );
+    return kv.request(`DELETE ${GROUP}/consumers/{consumer}`, { path });
+  };
   const skipDeadLetters = () => {
     inFlightHeading.current?.scrollIntoView();
     inFlightHeading.current?.focus();
@@ -185,20 +204,16 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
       />
       <div class="actions">
         <PauseOrResume kv={kv} topic={topic} group={group} isPaused={isPaused(stats)} />
-        {canList && dead > 1 && pending > 0 && (
+        {dead > 1 && pending > 0 && (
           <button type="button" class="action" onClick={skipDeadLetters}>
             Skip to the messages in flight
           </button>
         )}
       </div>
       {/* These need a decision, so they come before a backlog, which fills many screens of a phone. */}
-      {canList && (
-        <>
-          <h4>Dead letters</h4>
-          <DeadLetters kv={kv} topic={topic} group={group} isPaused={isPaused(stats)} />
-        </>
-      )}
-      {canList && pending > 0 && (
+      <h4>Dead letters</h4>
+      <DeadLetters kv={kv} topic={topic} group={group} isPaused={isPaused(stats)} />
+      {pending > 0 && (
         <>
           <h4 ref={inFlightHeading} tabIndex={-1}>
             Running and retrying
@@ -206,7 +221,7 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
           <InFlightMessages kv={kv} topic={topic} group={group} isPaused={isPaused(stats)} />
         </>
       )}
-      {canList && (lag > 0 || !lagIsExact) && (
+      {(lag > 0 || !lagIsExact) && (
         <Fold title="Waiting messages">
           <WaitingMessages kv={kv} topic={topic} group={group} />
         </Fold>
@@ -227,11 +242,7 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
             label="Remove"
             isHarmful
             description={`Any message that ${consumer} is still processing is redelivered if it has attempts left, so it may be processed twice. Messages that are waiting for a retry keep their delay. If the consumer is still running, it rejoins with its next poll.`}
-            run={() =>
-              kv.request(`DELETE ${GROUP}/consumers/{consumer}`, {
-                path: { topic, group, consumer },
-              })
-            }
+            run={() => removeConsumer(consumer)}
             done={`${consumer} is removed.`}
           />
         )}

@@ -1,25 +1,36 @@
 /** @module A group's dead letters, with the buttons that redrive and discard them. */
 
 import { useSignal } from "@preact/signals";
+import { useRef } from "preact/hooks";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import { formatCount } from "../../../../shared/kernel/format-count.ts";
 import { Command } from "../../view/data/command-button.tsx";
-import { Paged, refresh, scheduleFollowUps } from "../../view/data/data-loader.tsx";
+import { Paged, type Pages, scheduleFollowUps } from "../../view/data/data-loader.tsx";
 import { displayName } from "../../view/data/display-name.ts";
 import { formatTime, Table, type TableProps } from "../../view/data/layout-parts.tsx";
+import {
+  applyToIds,
+  BULK_ACTIONS,
+  type BulkAction,
+  listIds,
+  type Progress,
+} from "./all-letters.ts";
 import { FoundMessages } from "./found-messages.tsx";
-import { formatPayloadPreview, MESSAGE_COLUMNS } from "./message-columns.tsx";
+import { describeNoError, formatPayloadPreview, MESSAGE_COLUMNS } from "./message-columns.tsx";
 import { PAUSE_CAVEAT, type PausableProps } from "./message-commands.tsx";
 import { LETTERS } from "./queue-api.ts";
-import { type Progress, redriveAll } from "./redrive-all.ts";
 
 type DeadLetter = NonNullable<AnswerOf<`GET ${typeof LETTERS}`>["data"]>["deadLetters"][number];
 
 const COLUMNS: TableProps<DeadLetter>["columns"] = {
   ...MESSAGE_COLUMNS,
-  "Last error": ({ lastError, diedAt, deliveries, consumer, permanent }) => (
+  "Last error": ({ lastError, redacted, diedAt, deliveries, consumer, permanent }) => (
     <>
-      {lastError === undefined ? "None reported" : <code class="error-text">{lastError}</code>}
+      {lastError === undefined ? (
+        describeNoError(redacted)
+      ) : (
+        <code class="error-text">{lastError}</code>
+      )}
       <small>
         {`Failed ${permanent ? "permanently " : ""}on ${formatTime(diedAt)}, after ${formatCount(deliveries, "attempt")}, the last by ${consumer}`}
       </small>
@@ -37,23 +48,17 @@ export function DeadLetters(props: PausableProps) {
       load={(from) => kv.request(`GET ${LETTERS}`, { path, query: { ...from, limit: 20 } })}
       rows={(page) => page.deadLetters}
     >
-      {({ rows }, more) => (
+      {(shown, more) => (
         <>
-          {rows.length > 1 && (
+          {shown.rows.length > 1 && (
             <div class="actions">
-              <RedriveAll {...props} />
-              <Command
-                label="Discard all"
-                isHarmful
-                description={`All dead letters of ${group} will be permanently deleted, including those that this page does not show. The topic retains their messages until it trims them.`}
-                run={() => kv.request(`POST ${LETTERS}/discard`, { path, body: { all: true } })}
-                done={({ discarded }) => `Discarded ${formatCount(discarded, "dead letter")}.`}
-              />
+              <AllLetters {...props} shown={shown} action="redrive" />
+              <AllLetters {...props} shown={shown} action="discard" />
             </div>
           )}
           <Table
             title={`Dead letters of ${group}`}
-            rows={rows}
+            rows={shown.rows}
             keyOf={({ id }) => id}
             empty="No dead letters."
             columns={COLUMNS}
@@ -66,34 +71,50 @@ export function DeadLetters(props: PausableProps) {
   );
 }
 
-function RedriveAll({ kv, isPaused, ...path }: PausableProps) {
-  const progress = useSignal<Progress | null>(null);
-  const run = async () => {
-    try {
-      return { data: await redriveAll(kv, { path, onProgress: (now) => (progress.value = now) }) };
-    } catch (error) {
-      // Some may have been redriven.
-      refresh();
-      throw error;
-    } finally {
-      progress.value = null;
-    }
+interface AllLettersProps extends PausableProps {
+  readonly shown: Pages<DeadLetter>;
+  readonly action: BulkAction;
+}
+
+function AllLetters({ kv, isPaused, shown, action, ...path }: AllLettersProps) {
+  const ids = useRef<readonly string[]>([]);
+  const progress = useSignal<(Progress & { readonly step: string }) | null>(null);
+  const track = (step: string) => ({
+    kv,
+    path,
+    onProgress: (now: Progress) => (progress.value = { ...now, step }),
+  });
+  const endProgress = () => (progress.value = null);
+  const isRedrive = action === "redrive";
+  const prepare = async () => {
+    ids.current = await listIds(shown, track("Counting")).finally(endProgress);
+    const fate = isRedrive
+      ? "redelivered"
+      : "permanently deleted, although the topic retains their messages until it trims them";
+    return `${formatCount(ids.current.length, "dead letter")} of ${displayName(path.group)} will be ${fate}. Any that fail later are left alone.`;
   };
+  const run = async () => ({
+    data: await applyToIds(action, ids.current, track(BULK_ACTIONS[action].doing)).finally(
+      endProgress,
+    ),
+  });
   const { step, done = 0, total = 0 } = progress.value ?? {};
   return (
-    <>
-      <Command
-        label="Redrive all"
-        run={run}
-        done={(message) => (isPaused ? `${message} ${PAUSE_CAVEAT}` : message)}
-      />
-      {step !== undefined && (
-        <span role="status">
-          <progress value={done} max={total || 1} aria-label={step} /> {step}:{" "}
-          {done.toLocaleString("en")} of {total.toLocaleString("en")}. Keep this tab open.
-        </span>
-      )}
-    </>
+    <Command
+      label={isRedrive ? "Redrive all" : "Discard all"}
+      isHarmful={!isRedrive}
+      prepare={prepare}
+      run={run}
+      progress={
+        step !== undefined && (
+          <span role="status">
+            <progress value={done} max={total || 1} aria-label={step} /> {step}:{" "}
+            {done.toLocaleString("en")} of {total.toLocaleString("en")}. Keep this tab open.
+          </span>
+        )
+      }
+      done={(message) => (isPaused && isRedrive ? `${message} ${PAUSE_CAVEAT}` : message)}
+    />
   );
 }
 

@@ -12,7 +12,6 @@ import { PauseOrResume } from "./message-commands.tsx";
 import {
   DelayedMessages,
   InFlightMessages,
-  LISTING_SCOPES_ADVICE,
   RetainedMessages,
   WaitingMessages,
 } from "./messages.tsx";
@@ -38,7 +37,10 @@ export function KeySearch({ groups, children, ...topic }: KeySearchProps) {
   if (!isAllowed("write")) {
     return (
       <>
-        <p class="soft">{LISTING_SCOPES_ADVICE}</p>
+        <p class="soft">
+          Payloads, keys and errors are hidden. To see or search them, use an API key that also has
+          the scope "write".
+        </p>
         {children}
       </>
     );

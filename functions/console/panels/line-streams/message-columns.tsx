@@ -5,16 +5,25 @@ import type { Message } from "./queue-api.ts";
 
 const PREVIEW_LENGTH_MAX = 400;
 
+const HIDDEN = <span class="soft">Hidden</span>;
+
 /** The first columns of every table of messages. */
 export const MESSAGE_COLUMNS: TableProps<Message>["columns"] = {
   ID: ({ id }) => <code class="id">{id}</code>,
-  Message: ({ payload, key }) => (
-    <>
-      <Payload of={payload} />
-      {key && <small>Key: {key}</small>}
-    </>
-  ),
+  Message: ({ payload, key, redacted }) =>
+    redacted ? (
+      HIDDEN
+    ) : (
+      <>
+        <Payload of={payload} />
+        {key && <small>Key: {key}</small>}
+      </>
+    ),
 };
+
+export function describeNoError(isRedacted: boolean | undefined) {
+  return isRedacted ? HIDDEN : "None reported";
+}
 
 function Payload({ of }: { readonly of: unknown }) {
   const isExpanded = useSignal(false);

@@ -105,7 +105,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
           done="Started."
         />
       </div>
-      <Fold title="If two nodes have lost their data">
+      <Fold title="If two nodes have lost their data" scope="operator">
         <p>
           There is no way to tell which writes were acknowledged, so reads and writes are rejected.
           If neither node can be restored, start over with empty nodes.

@@ -9,6 +9,7 @@ import { Browser } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { formatTime, Table } from "../../view/data/layout-parts.tsx";
+import { unwrap } from "../../view/unwrap.ts";
 
 const SESSIONS = "/session-store/users/{userId}/sessions";
 
@@ -39,8 +40,19 @@ export function Data({ kv }: DataProps) {
 }
 
 function Sessions({ kv, userId }: Pick<DataProps, "kv"> & { readonly userId: string }) {
+  const list = () => kv.request(`GET ${SESSIONS}`, { path: { userId } });
+  /** Ends those of the shown sessions that are still active. The service does not tell whether one was. */
+  const end = async (shown: readonly { readonly publicId: string }[]) => {
+    const { sessions } = await unwrap(list());
+    const active = sessions.filter((one) =>
+      shown.some(({ publicId }) => publicId === one.publicId),
+    );
+    for (const { publicId } of active)
+      await unwrap(kv.request(`DELETE ${SESSIONS}/{publicId}`, { path: { userId, publicId } }));
+    return { data: { ended: active.length, others: sessions.length - active.length } };
+  };
   return (
-    <Loaded load={() => kv.request(`GET ${SESSIONS}`, { path: { userId } })}>
+    <Loaded load={list}>
       {({ sessions }) => (
         <>
           <Table
@@ -59,10 +71,10 @@ function Sessions({ kv, userId }: Pick<DataProps, "kv"> & { readonly userId: str
                 button="End the session"
                 isHarmful
                 description={`From the next request on, ${userId} is signed out ${device ? `on ${device}` : `of the session that began on ${formatTime(createdAt)}`}. The fields and the cart of this session are deleted.`}
-                run={() =>
-                  kv.request(`DELETE ${SESSIONS}/{publicId}`, { path: { userId, publicId } })
+                run={() => end([{ publicId }])}
+                done={({ ended }) =>
+                  ended > 0 ? "Session ended." : "This session had already ended."
                 }
-                done="Session ended."
               />
             )}
           />
@@ -73,9 +85,11 @@ function Sessions({ kv, userId }: Pick<DataProps, "kv"> & { readonly userId: str
             <Command
               label="End all sessions"
               isHarmful
-              description={`${userId} is signed out on every device from the next request on. The fields and carts of these sessions are deleted.`}
-              run={() => kv.request(`DELETE ${SESSIONS}`, { path: { userId } })}
-              done="All sessions ended."
+              description={`From the next request on, ${userId} is signed out of ${formatCount(sessions.length, "session")}, whose fields and carts are deleted. A later sign-in is left alone.`}
+              run={() => end(sessions)}
+              done={({ ended, others }) =>
+                `Ended ${formatCount(ended, "session")}.${others > 0 ? ` ${userId} has signed in again, and still has ${formatCount(others, "session")}.` : ""}`
+              }
             />
           )}
         </>

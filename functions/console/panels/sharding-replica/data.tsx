@@ -63,7 +63,7 @@ export function Data({ kv }: DataProps) {
       <Fold title="Shards">
         <Shards kv={kv} />
         <MigrationStatus kv={kv} />
-        <Fold title="If reads or writes return 503 data_lost">
+        <Fold title="If reads or writes return 503 data_lost" scope="operator">
           <p>
             A Redis came back without its data. Restore its backup, or fail over to a replica. If
             neither is possible, accept the loss.

@@ -4,7 +4,7 @@
  * user saw, and then says what happened.
  */
 import { useSignal } from "@preact/signals";
-import { createContext } from "preact";
+import { type ComponentChildren, createContext } from "preact";
 import { useContext, useLayoutEffect, useRef } from "preact/hooks";
 import { notice } from "../../app/command-notice.tsx";
 import { currentRoute, linkTo } from "../../app/hash-route.ts";
@@ -20,6 +20,10 @@ type FieldReader<Name extends string> = (name: Name) => string;
 export interface CommandProps<Name extends string, Data> extends FormContent<Name> {
   /** Performs the change. A returned problem or a thrown error is shown to the user. */
   readonly run: (text: FieldReader<Name>) => Promise<LoadResult<Data>>;
+  /** Finds what a bulk action will cover, before the dialog opens, and returns the dialog's text. */
+  readonly prepare?: () => Promise<string>;
+  /** Shows how far `prepare` or `run` has got. */
+  readonly progress?: ComponentChildren;
   /** The success message. */
   readonly done: string | ((data: Data) => string);
   /** Whether the command deletes the selected entry. If so, the page returns to the list. */
@@ -58,13 +62,24 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
     };
   }, []);
 
-  const perform = async (confirmed: typeof props, form?: HTMLFormElement) => {
+  /** Keeps the button busy during the work, and shows what that throws. */
+  const attempt = async (label: string, work: (route: string) => Promise<void>) => {
     if (isRunning.value || isSpent) return;
-    const { label, run, done, closes, opens } = confirmed;
-    const [texts, route] = [new FormData(form), currentRoute.value.join()];
-    const text = (name: Name) => String(texts.get(name));
+    const route = currentRoute.value.join();
     [isRunning.value, failure.value, lastRun.current] = [true, null, { label, route }];
     try {
+      await work(route);
+    } catch (error) {
+      failure.value = error instanceof Error ? error.message : String(error);
+      if (button.current === null) announceFailure();
+    }
+    isRunning.value = false;
+  };
+  const perform = (confirmed: typeof props, form?: HTMLFormElement) =>
+    attempt(confirmed.label, async (route) => {
+      const { run, done, closes, opens } = confirmed;
+      const texts = new FormData(form);
+      const text = (name: Name) => String(texts.get(name));
       const { data, error } = await run(text);
       if (error !== undefined) throw new Error(describeProblem(error, confirmed));
       const remainingMs = clickedAtMs.current + DOUBLE_CLICK_MS - performance.now();
@@ -78,12 +93,7 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
       }
       const started = refresh();
       if (form === undefined) awaitedRefresh.value = started;
-    } catch (error) {
-      failure.value = error instanceof Error ? error.message : String(error);
-      if (button.current === null) announceFailure();
-    }
-    isRunning.value = false;
-  };
+    });
   /** Ignores the second half of a double click, whose first half may have hit something else. */
   const noteClick = (event: MouseEvent) => {
     if (event.detail > 1) event.preventDefault();
@@ -92,7 +102,12 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
   const press = (event: MouseEvent) => {
     noteClick(event);
     if (event.defaultPrevented) return;
-    if (props.description === undefined && props.fields === undefined) void perform(props);
+    const { label, prepare, description, fields } = props;
+    if (prepare !== undefined) {
+      void attempt(label, async () => {
+        pending.value = { ...props, description: await prepare() };
+      });
+    } else if (description === undefined && fields === undefined) void perform(props);
     else pending.value = props;
   };
   const close = () => {
@@ -102,11 +117,14 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
     if (failure.value !== null) refresh();
     [pending.value, failure.value] = [null, null];
   };
-  const problem = failure.value !== null && (
-    <p class="problem" role="alert">
-      {failure.value}
-    </p>
-  );
+  const status =
+    failure.value === null ? (
+      props.progress
+    ) : (
+      <p class="problem" role="alert">
+        {failure.value}
+      </p>
+    );
   if (!isAllowed(props.scope ?? "write")) return null;
   const content = pending.value;
   const isBusy = content === null && (isRunning.value || isSpent);
@@ -123,7 +141,7 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
         {props.label}
       </button>
       {content === null ? (
-        problem
+        status
       ) : (
         <dialog
           ref={dialog}
@@ -134,7 +152,7 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
           <CommandForm
             content={content}
             isRunning={isRunning.value}
-            problem={problem}
+            status={status}
             onClick={noteClick}
             onConfirm={(form) => perform(content, form)}
           />

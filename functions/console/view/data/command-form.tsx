@@ -34,7 +34,8 @@ export interface FormContent<Name extends string = string> {
 interface CommandFormProps {
   readonly content: FormContent;
   readonly isRunning: boolean;
-  readonly problem: ComponentChildren;
+  /** The progress or the error. */
+  readonly status: ComponentChildren;
   /** Handles a click on the submit button, before the form is submitted. */
   readonly onClick: (event: MouseEvent) => void;
   readonly onConfirm: (form: HTMLFormElement) => void;
@@ -46,7 +47,7 @@ const NUMBER_INPUTS = {
   count: { type: "number", min: 1, step: 1 },
 } as const;
 
-export function CommandForm({ content, isRunning, problem, onClick, onConfirm }: CommandFormProps) {
+export function CommandForm({ content, isRunning, status, onClick, onConfirm }: CommandFormProps) {
   const { label, description, fields, button, isHarmful, scope } = content;
   return (
     <form
@@ -65,7 +66,7 @@ export function CommandForm({ content, isRunning, problem, onClick, onConfirm }:
       )}
       {description !== undefined && <p>{description}</p>}
       {Object.entries(fields ?? {}).map(([name, field]) => renderField(name, field, isRunning))}
-      {problem}
+      {status}
       <div class="actions">
         <button
           type="submit"

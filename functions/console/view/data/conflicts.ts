@@ -21,7 +21,23 @@ export async function checkUnchanged<Data>(
   read: Promise<LoadResult<Data>>,
   isUnchanged: (current: Data) => boolean,
 ): Promise<void> {
+  const data = await reread(read);
+  if (data === undefined || !isUnchanged(data)) throw new Error(describeConflict(subject));
+}
+
+/** For a deletion that succeeds whether or not there is anything to delete: rereads it, and throws if it is gone. */
+export async function checkExists<Data>(
+  goneMessage: string,
+  read: Promise<LoadResult<Data>>,
+  exists: (current: Data) => boolean = () => true,
+): Promise<void> {
+  const data = await reread(read);
+  if (data === undefined || !exists(data)) throw new Error(goneMessage);
+}
+
+/** Returns undefined if it no longer exists. */
+async function reread<Data>(read: Promise<LoadResult<Data>>): Promise<Data | undefined> {
   const { data, error } = await read;
   if (error !== undefined && error.status !== 404) throw new Error(error.detail);
-  if (data === undefined || !isUnchanged(data)) throw new Error(describeConflict(subject));
+  return data;
 }

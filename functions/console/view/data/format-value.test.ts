@@ -36,6 +36,19 @@ describe("a value", () => {
     expect(restoreOriginalFormat("a\nc", bytes("a\r\nb"), "text/csv")).toBe("a\r\nc");
   });
 
+  it("keeps the ending of each line, and is unchanged if it was not edited", ({ expect }) => {
+    const mixed = "a\r\nb\n\r\n\nc\rd";
+    for (const [edited, saved] of [
+      ["a\nb\n\n\nc\nd", mixed],
+      ["x\nb\n\n\ny\nd", "x\r\nb\n\r\n\ny\rd"],
+      ["b\nc\nd", "b\nc\rd"],
+    ] as const)
+      expect(restoreOriginalFormat(edited, bytes(mixed), "text/plain")).toBe(saved);
+    const json = bytes('{ "a": [1, 2] }\n');
+    const { text } = formatValue(json, JSON_TYPE);
+    expect(bytes(restoreOriginalFormat(text, json, JSON_TYPE))).toEqual(json);
+  });
+
   it("has a preview, even if that ends in the middle of a character", ({ expect }) => {
     expect(formatPreview(base64(`${"a".repeat(89)}é and more`))).toBe("a".repeat(89));
     expect(formatPreview(base64(Uint8Array.of(0xc3)))).toBe("(bytes)");

@@ -9,6 +9,7 @@ export interface FormattedValue {
 
 /** Matches one JSON token: a string, a punctuation mark, or another literal. */
 export const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]:,]|[^\s{}[\]:,"]+/g;
+const LINE_ENDING = /\r\n?|\n/g;
 const HEX_DUMP_BYTES_MAX = 1_024;
 const PREVIEW_BYTES = 90;
 /** The deepest indentation. Without a limit, the text would grow with the square of the depth. */
@@ -36,19 +37,28 @@ export function formatValue(bytes: Uint8Array, type: string): FormattedValue {
  */
 export function restoreOriginalFormat(text: string, before: Uint8Array, type: string): string {
   const old = decodeText(before) ?? "";
-  const wasJson = formatValue(before, type).kind === "JSON";
+  const shown = formatValue(before, type);
+  const wasJson = shown.kind === "JSON";
+  if (wasJson && text === shown.text) return old;
   if (wasJson) parseJsonInput(text);
   if (wasJson && old === compactJson(old)) return compactJson(text);
-  // A textarea normalizes line endings to \n.
-  return old.includes("\r\n") ? text.replaceAll("\n", "\r\n") : text;
+  return restoreLineEndings(text, old);
 }
 
-/** A textarea changes mixed line endings, so a value that has them is editable only if its type says that it is text. */
-export function isEditable(bytes: Uint8Array, type: string): boolean {
-  const { kind, text } = formatValue(bytes, type);
-  if (kind !== "text") return kind === "JSON";
-  if (type.startsWith("text/")) return true;
-  return restoreOriginalFormat(text.replace(/\r\n?/g, "\n"), bytes, type) === text;
+/** A textarea turns each line ending into \n. An unchanged line gets its own back, and another that of the line in its place. */
+function restoreLineEndings(text: string, old: string): string {
+  const endings = old.match(LINE_ENDING) ?? [];
+  // Each line's positions, the first one last.
+  const positions = new Map<string, number[]>();
+  for (const [at, line] of [...old.split(LINE_ENDING).entries()].toReversed())
+    positions
+      .set(line, positions.get(line) ?? [])
+      .get(line)
+      ?.push(at);
+  const restore = (line: string, at: number) =>
+    line + (endings[positions.get(line)?.pop() ?? at] ?? endings.at(-1) ?? "\n");
+  const edited = text.split("\n");
+  return edited.slice(0, -1).map(restore).join("") + edited.at(-1);
 }
 
 /** The beginning of a value, for a list. */

@@ -7,7 +7,7 @@ import { Command } from "./command-button.tsx";
 import type { Field } from "./command-form.tsx";
 import { describeConflict, throwOnConflict } from "./conflicts.ts";
 import type { LoadResult } from "./data-loader.tsx";
-import { formatValue, isEditable, JSON_TOKEN, restoreOriginalFormat } from "./format-value.ts";
+import { formatValue, JSON_TOKEN, restoreOriginalFormat } from "./format-value.ts";
 import { attachMetadata, splitMetadata } from "./kv-metadata.ts";
 import { Facts, formatTime } from "./layout-parts.tsx";
 
@@ -94,7 +94,7 @@ export function ValueEditor({ name, value, placement, put, remove, children }: V
         </pre>
       </figure>
       <div class="actions">
-        {isEditable(bytes, type) && (
+        {kind !== "bytes" && (
           <Command
             label="Edit"
             description={`Replaces the value of ${name}, and keeps its content type${ttlMs === undefined ? "" : " and expiry"}.`}
