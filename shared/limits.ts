@@ -9,6 +9,8 @@ export const LIMITS = {
   contentTypeCharacters: 255,
   /** 366 days. */
   ttlMs: 31_622_400_000,
+  /** The lowest number that is accepted as a time, in the year 2001. A lower one is most likely in seconds. */
+  earliestTimeMs: 1e12,
   /** Maximum size of an ID from another system, such as a user ID or a leaderboard member. */
   foreignIdBytes: 256,
   metadataBytes: 1_024,

@@ -1,6 +1,6 @@
 /** The location of corrupt stored data. Corrupt data is never returned to a caller. */
 export interface CorruptLocation {
-  /** The ID of the SSTable, or the name of the SQLite table: `wal`, `manifest`, `fences`, `batches`, `ops` or `outbox`. */
+  /** The ID of the SSTable, or the name of the SQLite table: `wal`, `manifest`, `fences`, `batches`, `ops`, `outbox` or `timers`. */
   readonly table: string;
   /** The block or row number, or null if the damage is not in a numbered block or row. */
   readonly block: number | null;

@@ -10,7 +10,8 @@
 import { Corrupt } from "../corruption.ts";
 import type { Expiry } from "../expiry.ts";
 import type { Headroom } from "../rows/headroom.ts";
-import type { RunningCompaction, StoreMetadata, StoreRows } from "../rows/store-rows.ts";
+import type { RunningCompaction, StoreMetadata } from "../rows/store-metadata.ts";
+import type { StoreRows } from "../rows/store-rows.ts";
 import type { SizeSettings } from "../size-settings.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import type { StoreState } from "../store-state.ts";

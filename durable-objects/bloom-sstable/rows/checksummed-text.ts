@@ -11,20 +11,22 @@ import { crc32c } from "../table/checksum.ts";
 const ENCODER = new TextEncoder();
 const CHECKSUM_SIZE = 8;
 
-export function checksummedText(value: object | string): string {
-  return encodeSingleCopy(value).repeat(2);
+/** @param label precedes the JSON, so that a reader that does not expect it throws */
+export function checksummedText(value: object | string, label = ""): string {
+  return encodeSingleCopy(value, label).repeat(2);
 }
 
 /** Encodes a single copy, for a value whose second copy is stored in another row. */
-export function encodeSingleCopy(value: object | string): string {
-  const json = JSON.stringify(value).replace(/[^\0-\x7f]/g, escapeCharacter);
+export function encodeSingleCopy(value: object | string, label = ""): string {
+  const json = label + JSON.stringify(value).replace(/[^\0-\x7f]/g, escapeCharacter);
   return checksum(json) + json;
 }
 
-/** Decodes the first intact copy, or returns null if both copies are damaged. */
-export function parseChecksummedText<Value>(text: string): Value | null {
-  const copy = [...splitCopies(text), text].find(hasValidChecksum);
-  return copy === undefined ? null : (JSON.parse(copy.slice(CHECKSUM_SIZE)) as Value);
+/** Decodes the first intact copy, with or without the label, or returns null if both copies are damaged. */
+export function parseChecksummedText<Value>(text: string, label = ""): Value | null {
+  const json = [...splitCopies(text), text].find(hasValidChecksum)?.slice(CHECKSUM_SIZE);
+  if (json === undefined) return null;
+  return JSON.parse(json.startsWith(label) ? json.slice(label.length) : json) as Value;
 }
 
 /** Decodes a text that has a single copy, or returns null if it is damaged. */

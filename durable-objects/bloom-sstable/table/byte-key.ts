@@ -28,7 +28,7 @@ export function byteKey(text: string): string {
 
 export function textOfKey(key: string): string {
   if (ASCII.test(key)) return key;
-  return DECODER.decode(Uint8Array.from(key, (character) => character.charCodeAt(0)));
+  return DECODER.decode(blobOfKey(key));
 }
 
 /** The smallest byte string that is greater than all strings with this prefix; null when there is none. */
@@ -38,4 +38,15 @@ export function endOfPrefix(prefix: string): string | null {
     if (byte < 0xff) return prefix.slice(0, at) + String.fromCharCode(byte + 1);
   }
   return null;
+}
+
+/** For a column of SQLite, which sorts blobs as `<` sorts byte strings. */
+export function blobOfKey(key: string): Uint8Array<ArrayBuffer> {
+  const blob = new Uint8Array(key.length);
+  for (let at = 0; at < key.length; at += 1) blob[at] = key.charCodeAt(at);
+  return blob;
+}
+
+export function keyOfBlob(blob: ArrayBuffer): string {
+  return String.fromCharCode(...new Uint8Array(blob));
 }

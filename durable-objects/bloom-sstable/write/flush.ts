@@ -10,6 +10,7 @@ import { ALL_KEYS } from "../table/byte-key.ts";
 import { withoutExpired } from "../table/entry.ts";
 import { TableWriter } from "../table/table.ts";
 import type { Committer } from "./committer.ts";
+import type { RecordedResults } from "./recorded-results.ts";
 
 /** Number of entries that a flush writes in one slice (see `pacing.ts`). */
 const ENTRIES_PER_SLICE = 1_000;
@@ -18,6 +19,7 @@ export interface FlushDeps {
   readonly state: StoreState;
   readonly rows: StoreRows;
   readonly committer: Committer;
+  readonly results: RecordedResults;
   readonly expiry: Expiry;
   readonly storage: TableStorage;
   readonly settings: SizeSettings;
@@ -27,7 +29,7 @@ export interface FlushDeps {
 
 /** Writes a memtable to a level 0 table, and deletes the memtable's log rows. */
 export async function flush({ memtable, through }: FrozenMemtable, deps: FlushDeps): Promise<void> {
-  const { state, rows, committer, expiry, storage, settings, pause, newId } = deps;
+  const { state, rows, committer, results, expiry, storage, settings, pause, newId } = deps;
   const writer = new TableWriter({ ...settings, tableBytes: memtable.bytes });
   const nowMs = expiry.nowMs();
   const entries = memtable.list(ALL_KEYS, { liveMax: Number.POSITIVE_INFINITY, nowMs });
@@ -44,7 +46,7 @@ export async function flush({ memtable, through }: FrozenMemtable, deps: FlushDe
     older: state.levels,
     reader: state.reader,
   });
-  const checkpoint = await rows.ops.copy(committer.remembered(), pause);
+  const checkpoint = await rows.ops.copy(results.remembered(), pause);
   const { userBytes, loggedBytes } = committer.takeBytes();
   const { metadata } = rows;
   rows.flushed(meta, through, checkpoint, {

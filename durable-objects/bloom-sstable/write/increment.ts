@@ -11,6 +11,12 @@ const JSON_NUMBER = /^\s*-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?\s*$/i;
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
 
+/** Stands for a counter whose value is not known yet. A counter never exceeds 25 bytes. */
+export const COUNTER_PLACEHOLDER: NewContent = {
+  type: "application/json",
+  value: new Uint8Array(25),
+};
+
 type IncrementResult =
   { readonly value: number; readonly content: NewContent } | { readonly reason: IncrementFailure };
 

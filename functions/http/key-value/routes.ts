@@ -6,7 +6,7 @@
  * A pattern sets its own response headers with `call.setHeader`. For a pattern-specific problem, it returns an
  * `ErrorReply`.
  */
-import type { ZodType } from "zod";
+import type { ZodRawShape, ZodType } from "zod";
 import { fromBase64, toBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import type {
   RecordWrite,
@@ -30,7 +30,7 @@ import { parseContentType } from "./content-type.ts";
 import { EXPIRES_IN_HEADER } from "./expiry.ts";
 import { type RetriedCall, writeUnlessForgotten } from "./late-retry.ts";
 import { proofOfNoWrite, rejectKey } from "./problems.ts";
-import type { keyValueSpecs } from "./schema.ts";
+import type { keyValueSpecs, NoFields, OwnQuery } from "./schema.ts";
 
 /**
  * The result of a write. `ambiguous` means that the write was rejected, but perhaps only because an earlier attempt of
@@ -50,7 +50,7 @@ export interface StoredBytes {
 /** Null when the key does not exist. */
 export type ReadResult = StoredRecord | StoredBytes | null | ErrorReply;
 
-export interface KeyValuePattern<ReadQuery, Params> {
+export interface KeyValuePattern<ReadQuery, Params, PutQuery = NoFields> {
   /** How many copies of a value are in memory during a read. Default: 4, for a base64 value from one node. */
   readonly readCopies?: number;
   /** Whether `read` honors `bytesMax` (see `ReplySize.canLimit`). */
@@ -63,13 +63,18 @@ export interface KeyValuePattern<ReadQuery, Params> {
   ) => Promise<ReadResult>;
   /** Whether `write` takes the value from `call.bodyBytes`. Its `valueBase64` is then empty. */
   readonly writesBytes?: boolean;
-  readonly write: (call: Call<Params>, write: RecordWrite) => Promise<WriteOutcome | ErrorReply>;
+  /** Serializes the pattern's own query parameters of a PUT, which a retry must match. Empty if there are none. */
+  readonly describePut?: (query: OwnQuery<PutQuery>) => string;
+  readonly write: (
+    call: Call<Params, OwnQuery<PutQuery>>,
+    write: RecordWrite,
+  ) => Promise<WriteOutcome | ErrorReply>;
 }
 
 /** `GET`, `HEAD`, `PUT` and `DELETE /keys/{key}`, to be mounted under the path of the pattern. */
-export function keyValueRoutes<ReadQuery, Param extends string>(
-  specs: ReturnType<typeof keyValueSpecs<ZodType<ReadQuery>, Param>>,
-  pattern: KeyValuePattern<ReadQuery, Record<Param | "key", string>>,
+export function keyValueRoutes<ReadQuery, Param extends string, PutQuery extends ZodRawShape>(
+  specs: ReturnType<typeof keyValueSpecs<ZodType<ReadQuery>, Param, PutQuery>>,
+  pattern: KeyValuePattern<ReadQuery, Record<Param | "key", string>, PutQuery>,
 ) {
   return [
     endpoint("PUT /keys/{key}", specs.put, (call) => {
@@ -77,7 +82,8 @@ export function keyValueRoutes<ReadQuery, Param extends string>(
       if (contentType instanceof ErrorReply) return contentType;
       const valueBase64 = toBase64(call.bodyBytes);
       const { ttlMs } = call.query;
-      const op = operationOf(call, "PUT", serializeValue({ contentType, valueBase64 }, ttlMs));
+      const own = pattern.describePut?.(call.query);
+      const op = operationOf(call, "PUT", serializeValue({ contentType, valueBase64 }, ttlMs, own));
       // Only one form of the value stays in memory while the store is called.
       if (!pattern.writesBytes) call.dropBodyBytes();
       const content = { valueBase64: pattern.writesBytes ? "" : valueBase64, contentType };
@@ -104,7 +110,7 @@ const READ_COPIES = 4;
 /** Reads the key named in the path, once there is enough memory for its value. */
 export function readKey<ReadQuery, Params extends { readonly key: string }>(
   call: Call<Params>,
-  pattern: KeyValuePattern<ReadQuery, Params>,
+  pattern: Omit<KeyValuePattern<ReadQuery, Params>, "write" | "describePut">,
   query: ReadQuery,
 ): Promise<ReadResult> {
   const { readCopies: copies = READ_COPIES, canLimitRead: canLimit = false } = pattern;
@@ -153,9 +159,9 @@ function operationOf(call: Call, method: "PUT" | "DELETE", body: string): Operat
   return { op, condition: fence === null ? condition : { ...condition, fence } };
 }
 
-async function write<Params>(
-  call: RetriedCall<Params>,
-  send: KeyValuePattern<never, Params>["write"],
+async function write<WriteCall extends RetriedCall>(
+  call: WriteCall,
+  send: (call: WriteCall, write: RecordWrite) => Promise<WriteOutcome | ErrorReply>,
   record: Pick<RecordWrite, "key" | "content" | "ttlMs">,
   operation: Operation | ErrorReply,
 ) {
@@ -174,9 +180,11 @@ async function write<Params>(
 function serializeValue(
   content: NonNullable<RecordWrite["content"]>,
   ttlMs: number | undefined,
+  own: string | undefined,
 ): string {
   const text = `${content.contentType} ${content.valueBase64}`;
-  return ttlMs === undefined ? text : `${text} ${ttlMs}`;
+  const withTtl = ttlMs === undefined ? text : `${text} ${ttlMs}`;
+  return own ? `${withTtl}\n${own}` : withTtl;
 }
 
 function writeReply(call: Call, key: string, outcome: WriteOutcome) {

@@ -75,10 +75,16 @@ export const REPLAY_HEADERS = {
     "`true` if this is the stored response to an earlier request with the same Idempotency-Key",
 };
 
+export type NoFields = Record<never, never>;
+
 type Problems = Readonly<Record<number, readonly string[]>>;
 
 /** A pattern's additions to the shared key-value endpoints. */
-export interface KeyValueSpecs<ReadQuery extends z.ZodType, Param extends string = never> {
+export interface KeyValueSpecs<
+  ReadQuery extends z.ZodType,
+  Param extends string = never,
+  PutQuery extends z.ZodRawShape = NoFields,
+> {
   /** Operations are `<pattern>.get`, `.put` and `.delete`. */
   readonly pattern: string;
   /** The store that a problem names when it is unavailable. Default: `redis`. */
@@ -86,26 +92,39 @@ export interface KeyValueSpecs<ReadQuery extends z.ZodType, Param extends string
   /** Path parameters before the key. */
   readonly params?: Readonly<Record<Param, typeof Name>>;
   readonly readQuery: ReadQuery;
+  /** Optional query parameters of a PUT that only this pattern has. */
+  readonly putQuery?: PutQuery;
   /** Request headers that only this pattern has. */
   readonly headers?: EndpointSpec["headers"];
   /** Pattern-specific response headers, as a map from name to description. */
   readonly replyHeaders: Readonly<Record<string, string>>;
+  /** Like `replyHeaders`, for reads only. */
+  readonly readHeaders?: Readonly<Record<string, string>>;
   /** Problem codes by status, in addition to those of every key-value pattern. */
   readonly readProblems?: Problems;
   readonly writeProblems?: Problems;
+  readonly putProblems?: Problems;
   /** The `bodyCopies` of a write. The default covers its base64 and the requests to two nodes. */
   readonly writeCopies?: number;
 }
 
+/** The values of a pattern's own query parameters. */
+export type OwnQuery<Shape> = { readonly [Name in keyof Shape]?: z.output<Shape[Name]> };
+
+const CommonPutQuery = ExpiryQuery.extend(LateRetryQuery.shape);
+
 export const NO_QUERY = z.strictObject({});
 
-export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string = never>(
-  specs: KeyValueSpecs<ReadQuery, Param>,
-) {
+export function keyValueSpecs<
+  ReadQuery extends z.ZodType,
+  Param extends string = never,
+  PutQuery extends z.ZodRawShape = NoFields,
+>(specs: KeyValueSpecs<ReadQuery, Param, PutQuery>) {
   const { pattern, store = "redis", readQuery, headers = [], replyHeaders } = specs;
   const params = z.strictObject({ ...specs.params, key: Key }) as z.ZodType as z.ZodType<
     Record<Param | "key", string>
   >;
+  const putQuery = specs.putQuery ? CommonPutQuery.extend(specs.putQuery) : CommonPutQuery;
   const unavailable = { 503: [`${store}_unavailable`] };
   const write = {
     scope: "write",
@@ -114,7 +133,11 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
     headers: [IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH_ANY, KV_FENCE, ...headers],
     problems: mergeProblems(mergeProblems(WRITE_PROBLEMS, unavailable), specs.writeProblems),
   } as const;
-  const readHeaders = { ...replyHeaders, [EXPIRES_IN_HEADER]: EXPIRES_IN_DESCRIPTION };
+  const readHeaders = {
+    ...replyHeaders,
+    ...specs.readHeaders,
+    [EXPIRES_IN_HEADER]: EXPIRES_IN_DESCRIPTION,
+  };
   const writeHeaders = { ...replyHeaders, ...REPLAY_HEADERS, ETag: "The new version, in quotes" };
   return {
     get: {
@@ -149,7 +172,10 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
       operation: `${pattern}.put`,
       isMain: true,
       summary: "Write the value of a key",
-      query: ExpiryQuery.extend(LateRetryQuery.shape),
+      query: putQuery as z.ZodType as z.ZodType<
+        z.output<typeof CommonPutQuery> & OwnQuery<PutQuery>
+      >,
+      problems: mergeProblems(write.problems, specs.putProblems),
       headers: [...write.headers, KV_CONTENT_TYPE],
       takesBytes: true,
       bodyBytesMax: VALUE_BYTES_MAX,
@@ -168,7 +194,10 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
       operation: `${pattern}.delete`,
       isMain: true,
       summary: "Delete a key. Succeeds even if the key does not exist",
-      query: LateRetryQuery,
+      // It rejects the parameters of a PUT, so the `write` that both share sees them as omitted.
+      query: LateRetryQuery as z.ZodType as z.ZodType<
+        z.output<typeof LateRetryQuery> & OwnQuery<PutQuery>
+      >,
       replies: {
         204: {
           description: "The key does not exist",

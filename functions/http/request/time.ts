@@ -1,16 +1,14 @@
 /** @module A point in time in a request body. */
 import * as z from "zod";
+import { LIMITS } from "../../../shared/limits.ts";
 
 const TIME_FORMAT_ERROR = {
   error: "must be a time in Unix milliseconds, or in ISO 8601 with a zone: 2026-12-24T18:00:00Z",
 };
 
-/** The lowest accepted number, in the year 2001. A lower one is most likely in seconds. */
-const TIME_MS_MIN = 1e12;
-
 export const Time = z.union(
   [
-    z.number(TIME_FORMAT_ERROR).min(TIME_MS_MIN, TIME_FORMAT_ERROR),
+    z.number(TIME_FORMAT_ERROR).min(LIMITS.earliestTimeMs, TIME_FORMAT_ERROR),
     z.iso.datetime({ offset: true, ...TIME_FORMAT_ERROR }),
   ],
   TIME_FORMAT_ERROR,

@@ -70,7 +70,8 @@ export function storedPrefix(prefix: string): string {
   return prefix.replace(/[^\w.~:@-]/gu, escapeCharacter);
 }
 
-function escapeName(name: string): string {
+/** Returns the stored name, unless that is too long. */
+export function escapeName(name: string): string {
   return storedPrefix(name).replace(/^\.(?=\.?$)/, escapeCharacter);
 }
 

@@ -4,13 +4,14 @@ import { toBase64 } from "../../../kernel/encoding/base64.ts";
 import { jsonValue } from "../../../kernel/json/opaque-values.ts";
 import type { CallOptions } from "../../call/call-types.ts";
 import { type Dispatch, invoker } from "../../methods/invoke.ts";
-import { roundDurations, splitOptions, toWireDueTime, toWireTime } from "../../methods/options.ts";
+import { roundDurations, splitOptions, toWireDueTime } from "../../methods/options.ts";
 import type { OutgoingMessage } from "../../methods/outgoing-message.ts";
 import { needsEscaping, storedName } from "../../methods/stored-name.ts";
 import { newId } from "../../platform/new-id.ts";
 import type { Registered } from "../../register.ts";
 import { checkRepeatedKeys, resolveCondition } from "../key-value/conditions.ts";
 import { fenceHeader, type KeyOptions, type SetOptions } from "../key-value/methods.ts";
+import { type Timer, toWireTimer } from "../key-value/timer.ts";
 import { BYTES_TYPE, copyBytes } from "../key-value/value-codec.ts";
 import { type IncrementOptions, withFiniteBounds } from "./increment.ts";
 
@@ -21,14 +22,9 @@ export interface BatchPut<Value = unknown>
     Pick<KeyOptions, "ttlMs"> {
   /** JSON or bytes, up to 256 KiB. */
   readonly value: Value;
-  /** From `at` on, `topic` is sent a {@link DueTimer} until the key is deleted or gets another timer. `null` cancels it. Default: the key keeps its timer. */
-  readonly timer?: {
-    readonly topic: string;
-    readonly at: NonNullable<BatchMessage["deliverAt"]>;
-  } | null;
+  /** Sets or moves the key's timer, and `null` cancels it. Default: the key keeps its timer. */
+  readonly timer?: Timer | null | undefined;
 }
-
-export type DueTimer = { store: string; key: string; at: number };
 
 export interface BatchKey extends Pick<SetOptions, "ifUnchanged" | "ifVersion" | "ifAbsent"> {
   /** Up to 512 bytes. */
@@ -164,6 +160,6 @@ function toWire(operation: BatchOperation) {
   const content = bytes
     ? { value: undefined, valueBase64: toBase64(bytes), contentType: BYTES_TYPE }
     : { value: jsonValue("The value", put.value) };
-  const timer = put.timer && { ...put.timer, at: toWireTime(put.timer.at) as string | number };
+  const timer = put.timer && toWireTimer(put.timer);
   return { ...operation, put: { ...roundDurations(put), ...content, timer } };
 }

@@ -7,6 +7,7 @@ import {
   keys,
   LIST_OPTIONS,
   options,
+  type Rule,
   type Signatures,
 } from "../../methods/signature.ts";
 
@@ -14,6 +15,8 @@ import {
 interface OwnOptions {
   readonly read?: readonly string[];
   readonly list?: readonly string[];
+  /** With the rule of each. */
+  readonly set?: Record<string, Rule>;
   /** Whether writes take `ttlMs` and `held`. Default: true. */
   readonly hasKeyOptions?: boolean;
 }
@@ -21,6 +24,7 @@ interface OwnOptions {
 export function valueSignatures({
   read = [],
   list = [],
+  set = {},
   hasKeyOptions = true,
 }: OwnOptions): Signatures {
   const reading = options([...read, ...CALL_OPTIONS]);
@@ -31,7 +35,11 @@ export function valueSignatures({
     getMany: [keys, reading],
     entry: [key, reading],
     list: [options([...list, ...read, ...LIST_OPTIONS])],
-    set: [key, anything, options(["ifUnchanged", "ifVersion", "ifAbsent", ...storing])],
+    set: [
+      key,
+      anything,
+      options(["ifUnchanged", "ifVersion", "ifAbsent", ...Object.keys(set), ...storing], set),
+    ],
     update: [key, callback, options([...(hasKeyOptions ? ["keepTtl"] : []), ...storing])],
     delete: [key, options(["ifUnchanged", "ifVersion", ...writing])],
   };

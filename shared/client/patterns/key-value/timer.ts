@@ -1,0 +1,71 @@
+/** @module A key's timer, which only `kv.store` has: its types, its check, and how it is sent. */
+import { asRecord } from "../../../kernel/as-record.ts";
+import { describeKind } from "../../../kernel/key-rule.ts";
+import { NAME_LENGTH_MAX } from "../../../kernel/name-rule.ts";
+import { LIMITS } from "../../../limits.ts";
+import { toWireTime } from "../../methods/options.ts";
+import type { OutgoingMessage } from "../../methods/outgoing-message.ts";
+import type { Rule } from "../../methods/signature.ts";
+import { escapeName, originalName } from "../../methods/stored-name.ts";
+import { badOption, checkRecord } from "../../methods/unknown-options.ts";
+
+/**
+ * From `at` on, the key's store sends a {@link DueTimer} to `topic`. It repeats after 5 minutes, then 20, 80 and so on,
+ * up to daily, until the key is deleted or its timer is changed. The Worker that exports `SstableStore` needs Redis and
+ * `consumers()`.
+ */
+export interface Timer<Name extends string = string> {
+  /** The name that `kv.topic` takes. */
+  readonly topic: Name;
+  /** A `Date`, Unix milliseconds or ISO 8601, at most 366 days ahead. A time in the past means now. */
+  readonly at: NonNullable<OutgoingMessage["deliverAt"]>;
+}
+
+/** The payload of a timer's message. A message cannot be recalled, so its handler should read the key first. */
+export type DueTimer = {
+  /** The name that `kv.store` takes. */
+  store: string;
+  /** The key that has the timer. */
+  key: string;
+  /** The timer's time, in Unix milliseconds. If the key's timer now has another, it was moved. */
+  at: number;
+};
+
+/** A key's timer, as reads return it. */
+export type StoredTimer = {
+  /** The name that `kv.topic` takes. */
+  topic: string;
+  /** In Unix milliseconds. */
+  at: number;
+};
+
+export const timerRule: Rule = (timer, method) => {
+  if (timer === null) return timer;
+  checkRecord(method, timer, ["topic", "at"]);
+  const { topic, at } = asRecord(timer);
+  const reject = (rule: string) => badOption(`${method}: ${rule}.`, "bad_body");
+  if (topic === undefined || topic === "") throw reject("topic is missing");
+  if (escapeName(`${topic}`).length > NAME_LENGTH_MAX)
+    throw reject(`topic must have at most ${NAME_LENGTH_MAX} characters once it is escaped`);
+  // The service parses a text.
+  if (typeof at === "string" && Number.isNaN(Number(at))) return timer;
+  const isTime = typeof at === "number" || Object.prototype.toString.call(at) === "[object Date]";
+  if (!isTime) throw reject(`at must be a Date, a number or ISO 8601, not ${describeKind(at)}`);
+  if (Number.isFinite(Number(at)) && Number(at) >= LIMITS.earliestTimeMs) return timer;
+  throw reject("at must be a time in Unix milliseconds, not in seconds or from now");
+};
+
+export function toWireTimer({ topic, at }: Timer): { topic: string; at: string | number } {
+  return { topic: escapeName(`${topic}`), at: toWireTime(at) ?? "" };
+}
+
+/** Returns the query parameters of a single write. */
+export function timerQuery(timer: Timer | null | undefined): Record<string, string> {
+  if (!timer) return timer === null ? { cancelTimer: "true" } : {};
+  const { topic, at } = toWireTimer(timer);
+  return { timerTopic: topic, timerAt: `${at}` };
+}
+
+export function fromWireTimer({ topic, at }: StoredTimer): StoredTimer {
+  return { topic: originalName(topic) ?? topic, at };
+}
