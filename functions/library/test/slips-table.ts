@@ -173,6 +173,7 @@ const guardedKey = record<BatchKey>({ key, ...CONDITIONS });
 
 const store: Rows<Store, "destroy"> = {
   ...valueRows({}),
+  set: [key, value, options({ ...RETRY, ...CONDITIONS, ...HELD, ttlMs: ms, timer: setting(null) })],
   list: [options({ ...LIST, start: key, end: key, reverse: setting(true) })],
   increment: [key, options({ ...ONCE, ...HELD, ...INCREMENT })],
   batch: [
