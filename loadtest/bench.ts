@@ -3,7 +3,7 @@
  * `npm run bench`: is the Worker slower than in an earlier commit? With `--steady`: does it get slower or larger over 50,000
  * requests? With `--slow-node`: how much does a slow voter slow down `quorum-consistency`? With `--store`: how does
  * `kv.store` compare with a plain Durable Object? With `--queue`: how fast does `consumers()` work through a backlog?
- * With `--popular-key`: how many sets does one key take?
+ * With `--popular-key`: how many sets does one key take? With `--transactions`: what do transactions and timers cost?
  */
 
 import { EXIT_FAILED } from "../local/command-support/command-error.ts";
@@ -23,6 +23,7 @@ import { runSoak } from "./bench/run-soak.ts";
 import { runSlowNode } from "./bench/slow-node.ts";
 import { SOAK_RUNS } from "./bench/soak.ts";
 import { BATCH_KEYS, compareStores, comparisonTable } from "./bench/store-comparison.ts";
+import { runTransactionBench } from "./bench/transaction-comparison.ts";
 import { runMain } from "./exit-code.ts";
 import { discoverJourneys } from "./plan/discover.ts";
 import { choosePatterns, GENERATOR_OPTION, OptionError, parseGenerator } from "./plan/options.ts";
@@ -56,7 +57,16 @@ const COMMAND = {
       help: "instead, measure how much a slow voter slows down quorum-consistency",
     },
     store: { kind: "flag", help: "instead, compare kv.store with a plain Durable Object" },
-    keys: { kind: "number", value: "N", help: "keys of 1,000 bytes for --store", default: 300_000 },
+    transactions: {
+      kind: "flag",
+      help: "instead, compare transactions and timers with SQL and an alarm",
+    },
+    keys: {
+      kind: "number",
+      value: "N",
+      help: "keys of 1,000 bytes for --store, or timers for --transactions",
+      default: 300_000,
+    },
     queue: { kind: "flag", help: "instead, measure how fast consumers() works through a backlog" },
     "popular-key": { kind: "flag", help: "instead, measure how many sets one key takes" },
     runs: {
@@ -106,6 +116,12 @@ async function main(): Promise<number> {
   if (options["popular-key"]) return (await runPopularKey({ log, signal })) ? 0 : EXIT_FAILED;
   if (options.queue) {
     log(`\n${await runQueueBench({ runs, log, signal })}`);
+    return 0;
+  }
+  if (options.transactions) {
+    const { keys } = options;
+    if (keys < 1) throw new OptionError("--keys must be at least 1.");
+    log(`\n${await runTransactionBench({ keys, log, signal })}`);
     return 0;
   }
   if (options.store) {
