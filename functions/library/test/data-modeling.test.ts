@@ -24,12 +24,7 @@ beforeAll(async () => {
   const source = `${forum?.join("\n")}
     ${live?.replace("export default", "const app =")}
     const values = async (db, kind) => (await db.list({ prefix: key(kind) })).items.map(({ value }) => value);
-    const transferNextWeek = (db, fields) => transfer({
-      get: (name) => db.get(name),
-      batch: (operations, { idempotencyKey, ...options }) => db.batch(operations, options),
-    }, fields);
-    const batch = (db, ...args) => db.batch(...args);
-    const functions = { signUp, addPost, deletePost, postsBy, vote, transfer, transferNextWeek, addCredits, addTags, values, batch };
+    const functions = { signUp, addPost, deletePost, postsBy, vote, transfer, addCredits, addTags, values };
     app.post("/deliver", async (c) => {
       await onPayment(await c.req.json(), c.env);
       return c.json(await values(patterns(c.env).store("forum:acme"), "credits"));
@@ -38,7 +33,7 @@ beforeAll(async () => {
       const [store, name, ...args] = await c.req.json();
       const db = patterns(c.env, { deadlineMs: 30_000 }).store(store);
       const result = await functions[name](db, ...args).catch((error) => error.code ?? error.name);
-      return c.json(result === undefined || result?.version ? "ok" : result);
+      return c.json(result === undefined ? "ok" : result);
     });`;
   const { code } = await transform(source, { loader: "ts" });
   const durableObjects = {
@@ -71,7 +66,7 @@ describe("the forum", () => {
     const results = await inParallel(30, (index) =>
       call("signUp", `u${index}`, index % 2 ? "Zoë" : "ZOE\u0308"),
     );
-    expect(results.filter((result) => result !== null)).toEqual(["ok"]);
+    expect(results.filter((result) => result !== "name taken")).toEqual(["ok"]);
     expect(await call("values", "name")).toEqual([`u${results.indexOf("ok")}`]);
     expect(await call("values", "credits")).toEqual([100]);
   });
@@ -80,9 +75,9 @@ describe("the forum", () => {
     const call = await openForum(1);
     const posts = await inParallel(10, () => call("addPost", "u0", "Hello"));
     const voteForAll = () => inParallel(10, (index) => call("vote", "u0", posts[index]));
-    expect(await voteForAll()).toEqual(Array(10).fill("ok"));
-    expect(await voteForAll()).toEqual(Array(10).fill(null));
-    expect(await call("vote", "u0", "missing")).toBe("precondition_failed");
+    expect(await voteForAll()).toEqual(Array(10).fill(true));
+    expect(await voteForAll()).toEqual(Array(10).fill(false));
+    expect(await call("vote", "u0", "missing")).toBe(false);
     expect(await call("values", "score")).toEqual(Array(10).fill(1));
   });
 
@@ -115,7 +110,7 @@ describe("the forum", () => {
   it.for<[what: string, fields: object, error: string]>([
     ["without an ID", { id: undefined }, "TypeError"],
     ["to oneself", { to: "u0" }, "RangeError"],
-    ["to a missing account", { to: "nobody" }, "precondition_failed"],
+    ["to a missing account", { to: "nobody" }, "RangeError"],
     ["from a missing account", { from: "nobody" }, "out_of_range"],
     ["of a negative amount", { amount: -30 }, "RangeError"],
   ])("rejects a transfer %s", async ([, fields, error], { expect }) => {
@@ -129,26 +124,13 @@ describe("the forum", () => {
 
   const GIFT = { id: "t", from: "u0", to: "u1", amount: 100 };
 
-  it("transfers once per ID, also after the idempotency key is forgotten", async ({ expect }) => {
+  it("transfers once per ID", async ({ expect }) => {
     const call = await openForum(3);
     expect(await inParallel(3, () => call("transfer", GIFT))).toEqual(["ok", "ok", "ok"]);
-    expect(await call("transferNextWeek", GIFT)).toBe("ok");
     for (const other of [{ amount: 1 }, { from: "u2" }, { to: "u2" }, { to: "nobody" }]) {
-      expect(await call("transfer", { ...GIFT, ...other })).toBe("idempotency_mismatch");
-      expect(await call("transferNextWeek", { ...GIFT, ...other })).toBe("RangeError");
+      expect(await call("transfer", { ...GIFT, ...other })).toBe("RangeError");
     }
     expect(await call("values", "credits")).toEqual([0, 200, 100]);
-  });
-
-  it("does not repeat a transfer of 0.11.0's example, which left no record", async ({ expect }) => {
-    const call = await openForum(2);
-    const increments = [
-      { key: "credits:u0:", by: -30, min: 0 },
-      { key: "credits:u1:", by: 30 },
-    ];
-    expect(await call("batch", [], { increments, idempotencyKey: GIFT.id })).toBe("ok");
-    expect(await call("transfer", { ...GIFT, amount: 30 })).toBe("idempotency_mismatch");
-    expect(await call("values", "credits")).toEqual([70, 130]);
   });
 
   const PAYMENT = { id: "p", userId: "u0", amount: 5 };
@@ -157,7 +139,7 @@ describe("the forum", () => {
     const call = await openForum(0);
     expect(await inParallel(3, () => call("addCredits", PAYMENT))).toEqual(["ok", "ok", "ok"]);
     expect(await call("signUp", "u0", "Ann")).toBe("ok");
-    expect(await call("signUp", "u0", "Unused name")).toBe("precondition_failed");
+    expect(await call("signUp", "u0", "Unused name")).toBe("already signed up");
     expect(await call("values", "credits")).toEqual([105]);
   });
 
@@ -198,7 +180,7 @@ describe("the forum", () => {
     const call = await openForum(0);
     const ids = await inParallel(21, () => call("addPost", "ann", "Hello"));
     for (const other of ["anna", "ann:secret"]) await call("addPost", other, "Hidden");
-    expect(await call("addTags")).toBeNull();
+    expect(await call("addTags", await call("addTags"))).toBeNull();
     const first = await call<Page>("postsBy", "ann", null);
     const second = await call<Page>("postsBy", "ann", first.cursor);
     const newest = ids.toSorted().toReversed();

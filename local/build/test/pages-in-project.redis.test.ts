@@ -199,7 +199,7 @@ const TOPICS: Readonly<Record<string, string>> = {
   "manage-queues": "appointments: string;",
   queues: `checkouts: { id: string; item: string }; registrations: { userId: string }; tracking: string;
     photos: { file: string }; "page-views": { id: string; path: string }; clicks: { page: string };`,
-  store: "signups: { userId: string };",
+  store: 'signups: { userId: string }; "due-seats": import("edge-kv-patterns").DueTimer;',
   tenants: "confirmations: { tenant: string; key: string }; referrals: { id: string };",
   "customer-webhooks":
     '"customer-webhooks": { id: string; customerId: string; endpointId: string; body: string };',
