@@ -267,8 +267,8 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     ["tx.set: value must be at most", (tx) => tx.set("a", "v".repeat(300_000))],
     ["cannot hold this Map", (tx) => tx.set("a", new Map())],
     ["cannot hold undefined", (tx) => tx.send({ ...MESSAGE, payload: undefined })],
-    ["not seconds", (tx) => tx.set("a", 1, { timer: { topic: "a", at: SECONDS } })],
-    ["not seconds", (tx) => tx.send({ ...MESSAGE, deliverAt: new Date(SECONDS) })],
+    ["not in seconds", (tx) => tx.set("a", 1, { timer: { topic: "a", at: SECONDS } })],
+    ["not in seconds", (tx) => tx.send({ ...MESSAGE, deliverAt: new Date(SECONDS) })],
   ])("throws %j before anything reaches the store", async ([detail, work]) => {
     const { db, requests } = open();
     await expect(db.transaction(work)).rejects.toThrow(detail);

@@ -1,5 +1,6 @@
 /** @module The buffered writes and messages of one attempt of a transaction, and the batch that commits them. */
 import { jsonValue } from "../../../../kernel/json/opaque-values.ts";
+import { LIMITS } from "../../../../limits.ts";
 import { toWireDueTime, toWireTime } from "../../../methods/options.ts";
 import { badOption, mistake } from "../../../methods/unknown-options.ts";
 import { type Content, decodeCopy, JSON_OR_BYTES } from "../../key-value/value-codec.ts";
@@ -11,8 +12,6 @@ import type { TransactionSetOptions } from "./transaction.ts";
 /** The limits of a batch. */
 const OPERATIONS_MAX = 1_000;
 const MESSAGES_MAX = 100;
-/** As in the service, a lower time is taken to be in seconds. */
-const TIME_MS_MIN = 1e12;
 
 interface Put {
   readonly ttlMs: number | undefined;
@@ -48,7 +47,7 @@ export class Writes {
       content: encodeWrite(value, this.#reads, replacesEntry ? this.#reads.get(key) : null),
       replacesEntry,
       ttlMs,
-      timer: timer && { ...timer, at: copyTime("tx.set: timer.at", timer.at) },
+      timer: timer && { ...timer, at: toWireTime(timer.at) ?? timer.at },
     });
   }
 
@@ -75,13 +74,14 @@ export class Writes {
   send({ payload, deliverAt, ...message }: BatchMessage): void {
     if (this.#messages.length === MESSAGES_MAX)
       throw badOption(`A transaction can send at most ${MESSAGES_MAX} messages.`);
+    const due = toWireDueTime(deliverAt);
+    if (typeof due.deliverAt === "number" && due.deliverAt < LIMITS.earliestTimeMs)
+      throw badOption("tx.send: deliverAt must be a time in Unix milliseconds, not in seconds.");
     const json = jsonValue("The payload", payload);
     this.#messages.push({
       ...message,
       payload: toBatchValue(encodeWrite(json, this.#reads, null)),
-      ...toWireDueTime(
-        deliverAt === undefined ? undefined : copyTime("tx.send: deliverAt", deliverAt),
-      ),
+      ...due,
     });
   }
 
@@ -140,10 +140,4 @@ function mixedWrites() {
   return mistake(
     "A transaction cannot both increment a key and set or delete it. Read the key, and set the sum.",
   );
-}
-
-function copyTime(name: string, time: object | string | number): string | number {
-  const wire = toWireTime(time);
-  if (typeof wire === "string" || (wire !== undefined && wire >= TIME_MS_MIN)) return wire;
-  throw badOption(`${name} must be a Date, ISO 8601 or Unix milliseconds, not seconds.`);
 }
