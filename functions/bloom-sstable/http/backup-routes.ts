@@ -3,6 +3,7 @@
  * The routes that only `export` and `import` need. A restore has a route of its own, so that no header or parameter that an
  * app forwards can turn an ordinary write into one.
  */
+
 import type * as z from "zod";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { fromBase64 } from "../../../shared/kernel/encoding/base64.ts";
@@ -12,8 +13,16 @@ import { idempotencyMismatch } from "../../http/problems/common-problems.ts";
 import { ErrorReply } from "../../http/problems/problem.ts";
 import { empty, json } from "../../http/reply.ts";
 import { buildOpAsync } from "../../http/request/idempotency-key.ts";
-import { CHANGE_RECORDS, LIST_RECORDS, RESTORE } from "./backup-schema.ts";
-import { callRequestStore, type StoreCall, writeUntilKnown } from "./call-store.ts";
+import { objectName } from "../store-calls.ts";
+import {
+  BEGIN_IMPORT,
+  CHANGE_RECORDS,
+  END_IMPORT,
+  LIST_RECORDS,
+  RESTORE,
+} from "./backup-schema.ts";
+import { parseTimer } from "./timers.ts";
+import { callRequestStore, getStoreRef, type StoreCall, writeUntilKnown } from "./call-store.ts";
 import { reject } from "./problems.ts";
 
 export const storeBackupRoutes = [
@@ -38,10 +47,22 @@ export const storeBackupRoutes = [
     );
     return reply instanceof ErrorReply ? reply : empty(204);
   }),
+  endpoint("PUT /stores/{store}/import", BEGIN_IMPORT, async (call) => {
+    const name = objectName(call.deps.config.instance, getStoreRef(call));
+    return json(await callRequestStore(call, (stub) => stub.beginImport(name, call.body)), 200);
+  }),
+  endpoint("DELETE /stores/{store}/import", END_IMPORT, async (call) => {
+    if (await callRequestStore(call, (stub) => stub.endImport(call.query.run))) return empty(204);
+    const detail =
+      "Another import has taken over the store, or this one was abandoned, or the store was erased.";
+    return reject("precondition_failed", { detail });
+  }),
 ] as const;
 
 async function restoreKey(call: StoreCall, body: z.output<typeof RESTORE.body>) {
   const { key, valueBase64, contentType: type, ttlMs, snapshot } = body;
+  const timer = parseTimer(call, body.timer, "body.timer") ?? null;
+  if (timer instanceof ErrorReply) return timer;
   const idempotencyKey = call.header("Idempotency-Key");
   const op = await buildOpAsync(
     { method: "POST", idempotencyKey, body: valueBase64 },
@@ -49,14 +70,14 @@ async function restoreKey(call: StoreCall, body: z.output<typeof RESTORE.body>) 
   );
   const write = {
     key,
-    content: { type, value: fromBase64(valueBase64), ttlMs },
+    content: { type, value: fromBase64(valueBase64), ttlMs, timer },
     // An Idempotency-Key is scoped to one key, but the store's operation IDs are shared by all its keys.
     op: idempotencyKey === undefined ? op : { ...op, id: shortHash(`${op.id} restore ${key}`) },
     condition: { kind: "absent" },
     backupSequence: Number(snapshot),
   } as const;
   const reply = await writeUntilKnown(call, (stub, expiresAtMs) =>
-    stub.restoreKey({ ...write, expiresAtMs }),
+    stub[timer ? "writeWithTimer" : "restoreKey"]({ ...write, expiresAtMs }),
   );
   if (reply instanceof ErrorReply) return reply;
   if ("isReplayed" in reply && reply.isReplayed) call.setHeader("Idempotency-Replayed", "true");

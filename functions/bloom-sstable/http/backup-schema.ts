@@ -1,4 +1,5 @@
 /** @module Declares the endpoints that only `export` and `import` need. */
+
 import * as z from "zod";
 import {
   RECORD_HASH,
@@ -9,6 +10,9 @@ import type { EndpointSpec } from "../../http/endpoint.ts";
 import { TtlMs } from "../../http/key-value/expiry.ts";
 import { Key, REPLAY_HEADERS, ValueBase64, Version } from "../../http/key-value/schema.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
+import { Name } from "../../http/request/names.ts";
+import { Timer } from "./timer-schema.ts";
+import { ImportId, ImportRun, ImportTimes } from "./import-schema.ts";
 import { OBJECT_PROBLEMS, StoreParams } from "./schema.ts";
 
 /** Holds the largest value in base64, or a page of records. */
@@ -37,6 +41,7 @@ export const RESTORE = {
       .max(LIMITS.contentTypeCharacters)
       .refine((type) => /^[^\0\r\n\p{Cs}]+$/u.test(type), "must be one line of text"),
     ttlMs: TtlMs,
+    timer: Timer.optional(),
     snapshot: SnapshotName.meta({
       description:
         "The snapshot from which the backup was exported. A damaged key gets a later value instead, if the store can still read one",
@@ -124,4 +129,57 @@ export const CHANGE_RECORDS = {
   example: { remove: [], add: [] },
   replies: { 204: { description: "Done" } },
   problems: WRITE_PROBLEMS,
+} as const satisfies EndpointSpec;
+
+const IMPORT_PROBLEMS = { 503: ["durable_object_unavailable"], 504: ["deadline"] } as const;
+/** A store of its own, so that trying the examples pauses no other store's timers. */
+const ImportParams = z.strictObject({ store: Name.meta({ examples: ["docs-example-imported"] }) });
+
+export const BEGIN_IMPORT = {
+  operation: "bloom-sstable.begin-import",
+  summary: "Mark the start of an import, which pauses the store's timers",
+  scope: "write",
+  mutates: true,
+  params: ImportParams,
+  body: ImportRun.extend({
+    startedAtMs: z.int().min(0).optional().meta({
+      description: "When the earlier run began that this one continues",
+    }),
+    ifNew: z.boolean().default(false).meta({
+      description: "Begin only if the store has never been written to, imported into or erased",
+    }),
+  }),
+  example: { run: "1", source: "example", mode: "file", lines: 0, keptKeys: [] },
+  replies: {
+    200: {
+      description:
+        "Nothing has changed unless `kind` is `begun`. Without `ifNew`, a store counts as `erased` only while it rejects writes",
+      schema: z.object({
+        kind: z.enum(["begun", "used", "erased"]),
+        startedAtMs: z.int().optional().meta({ description: "When the import has `begun`" }),
+        earlier: z
+          .object({ ...ImportRun.shape, ...ImportTimes.shape, isComplete: z.boolean() })
+          .nullable()
+          .optional()
+          .meta({ description: "The latest import into a store that is `used`" }),
+      }),
+    },
+  },
+  problems: IMPORT_PROBLEMS,
+} as const satisfies EndpointSpec;
+
+export const END_IMPORT = {
+  operation: "bloom-sstable.end-import",
+  summary: "Complete or abandon an import, which resumes the store's timers",
+  scope: "write",
+  mutates: true,
+  params: ImportParams,
+  query: z.strictObject({
+    run: ImportId.optional().meta({
+      description:
+        "The run that has imported everything. Without it, an unfinished import is abandoned, and the store stays as it is",
+    }),
+  }),
+  replies: { 204: { description: "The store has no unfinished import" } },
+  problems: { ...IMPORT_PROBLEMS, 412: ["precondition_failed"] },
 } as const satisfies EndpointSpec;

@@ -11,9 +11,16 @@ export interface Comparison {
   readonly different: readonly { readonly name: string; readonly line: number }[];
 }
 
+interface CompareOptions {
+  readonly file: string;
+  readonly signal: AbortSignal;
+  /** Whether a record counts as different although its contents are equal. */
+  readonly isDifferent?: (name: string, line: number) => boolean;
+}
+
 /** @throws ServiceFailed, or the signal's reason */
 export async function compareTarget<Entry>(
-  { file, signal }: { readonly file: string; readonly signal: AbortSignal },
+  { file, signal, isDifferent }: CompareOptions,
   adapter: PatternAdapter<Entry>,
 ): Promise<Comparison | "empty"> {
   const stored = new Map<number, number>();
@@ -34,7 +41,7 @@ export async function compareTarget<Entry>(
     const current = stored.get(hash52(name));
     if (current === undefined) firstMissingLine = Math.min(firstMissingLine, number);
     // Of two lines for one record, the last one counts.
-    else if (current === hash52(content)) different.delete(name);
+    else if (current === hash52(content) && !isDifferent?.(name, number)) different.delete(name);
     else different.set(name, number);
   }
   return { firstMissingLine, different: [...different].map(([name, line]) => ({ name, line })) };

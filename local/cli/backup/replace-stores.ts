@@ -23,10 +23,11 @@ import { PathTakenError } from "./export-lock.ts";
 import { restoreFiles } from "./import-all.ts";
 import { checkFile } from "./import-file.ts";
 import { parseRecord } from "./patterns/key-record.ts";
+import { endAnyImport } from "./patterns/store-run.ts";
 import { formatStoreNames, listStores } from "./patterns/stores.ts";
 import { deleteProgress, readProgress, writeProgress } from "./progress-file.ts";
 import { readBackup } from "./read-backup.ts";
-import { restoreRecords } from "./store-records.ts";
+import { addRecords, removeUndoneRecords } from "./store-records.ts";
 
 const NOTHING_CHANGED = "Nothing was replaced.";
 
@@ -75,8 +76,12 @@ export async function replaceStores(
   }
   await forEachConcurrently(unchanged, STORE_CONCURRENCY, async ([source, current]) => {
     // Writes since the backup may have left the keys as they were, as a payment and its refund do.
-    if (source.idempotency?.sha256 === current.idempotency?.sha256) return;
-    await restoreRecords(backup, source, { equalIn: current.snapshotName });
+    if (source.idempotency?.sha256 !== current.idempotency?.sha256) {
+      await removeUndoneRecords(backup, source, { equalIn: current.snapshotName });
+      await addRecords(backup, source);
+    }
+    // An earlier run may have stopped after its last write.
+    if (!backup.signal.aborted) await endAnyImport(backup.clientOf(source.tenant), source.store);
   });
   const result = await restoreFiles(backup, index, new Set(unchanged.keys()));
   if (result.isComplete) for (const copy of saved.folders) deleteProgress(copy);

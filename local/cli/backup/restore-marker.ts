@@ -1,7 +1,8 @@
 /**
  * @module
  * Remembers which files an `import --all` has begun to restore into an empty target, in a folder beside the backup. Without
- * that, a half-restored target would look the same as one whose records were deleted on purpose.
+ * that, a half-restored target would look the same as one whose records were deleted on purpose. A store has a marker of
+ * its own, so here it is only listed once it is finished, to tell a repeated command from a new restore.
  */
 
 import { hash } from "node:crypto";

@@ -7,16 +7,18 @@
  * before the keys, because a resend in between would count twice. And a live record is removed only if the effect of its
  * write is known to be gone. A merge with live keys removes none, and may therefore ignore a resend, but never repeats one.
  */
+
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod";
 import { type BackupOptions, getFilePath, type IndexedFile, type Source } from "./backup-folder.ts";
 import { exportFile } from "./export-file.ts";
 import { importFile } from "./import-file.ts";
-import { type PatternAdapter, ServiceFailed } from "./pattern-adapter.ts";
+import type { PatternAdapter } from "./pattern-adapter.ts";
 import { parseRecord } from "./patterns/key-record.ts";
 import { splitBySize } from "./patterns/split-by-size.ts";
 import { SnapshotLostError } from "./patterns/store-pages.ts";
+import { toFailure } from "./patterns/store-run.ts";
 import { hasKeys } from "./patterns/stores.ts";
 import { readLines } from "./read-lines.ts";
 import { hash52 } from "./resume-check.ts";
@@ -24,6 +26,8 @@ import type { TargetClient } from "./target-client.ts";
 
 /** The most that a request takes. */
 const RECORDS_PER_REQUEST = 1_000;
+/** Allows for the time that a listing takes, and for a clock that is behind the store's. */
+const EXPIRY_MARGIN_MS = 5 * 60_000;
 const REQUEST_SIZE = { bytesMax: 400_000 };
 
 const IdempotencyRecord = z.object({
@@ -75,40 +79,58 @@ export async function exportRecords(
   return { records: done.records, sha256: done.sha256 };
 }
 
-interface RestoreOptions {
+interface RemoveOptions {
   /** A snapshot in which the store's keys equal the backup. Default: records are removed only if the store has no keys. */
   readonly equalIn?: string | undefined;
   /** The versions of the batches that have just cleared the store. Their records keep late copies from deleting again. */
   readonly clearedBy?: ReadonlySet<string>;
-  /** The store has just been found or made empty, so its undone writes must be forgotten. */
-  readonly wasEmpty?: boolean;
 }
 
 /**
- * Call this before the store's keys are written. It does nothing for another pattern or an older backup, and stops
- * early if the signal aborts. Returns false, and changes nothing, if a store that `wasEmpty` has got a key since, because
- * the records of undone writes then look like those of live ones.
+ * Removes the live records that the backup lacks, unless it is from before 0.17.0. Call it before `addRecords`. Returns
+ * false, and changes nothing, if the store has keys, because the records of undone writes then look like those of live ones.
  *
- * @throws ServiceFailed, or an Error with a user-facing message
+ * @throws ServiceFailed
  */
-export async function restoreRecords(
+export async function removeUndoneRecords(
   backup: BackupOptions,
   source: IndexedFile,
-  options: RestoreOptions = {},
+  options: RemoveOptions = {},
 ): Promise<boolean> {
   if (source.idempotency === undefined || backup.signal.aborted) return true;
   // Without keys to restore, an empty store is no sign of a loss.
-  if (backup.isReplacing || (await hasUnexpiredKeys(backup, source))) {
-    const isRemoved = await removeUndone(backup, source, options);
-    if (!isRemoved && options.wasEmpty) return false;
-  }
-  if (source.idempotency.records === 0) return true;
-  const file = join(backup.file, getRecordsPath(source));
-  await importFile({ ...backup, file, copy: null, onProgress() {} }, createAdapter(backup, source));
-  return true;
+  if (!backup.isReplacing && !(await hasUnexpiredKeys(backup, source))) return true;
+  return await removeUndone(backup, source, options);
 }
 
-async function hasUnexpiredKeys(backup: BackupOptions, source: Source): Promise<boolean> {
+/**
+ * Call this before the store's keys are written. It stops early if the signal aborts.
+ *
+ * @throws ServiceFailed, or an Error with a user-facing message
+ */
+export async function addRecords(backup: BackupOptions, source: IndexedFile): Promise<void> {
+  if (!source.idempotency?.records || backup.signal.aborted) return;
+  const file = join(backup.file, getRecordsPath(source));
+  await importFile({ ...backup, file, copy: null, onProgress() {} }, createAdapter(backup, source));
+}
+
+/** Whether the store has all of the backup's records that are not about to expire. @throws ServiceFailed */
+export async function hasRecords(backup: BackupOptions, source: IndexedFile): Promise<boolean> {
+  const missing = new Set<string>();
+  for await (const line of readRecordLines(backup, source)) {
+    const { id, untilMs } = IdempotencyRecord.parse(JSON.parse(line));
+    if (untilMs > Date.now() + EXPIRY_MARGIN_MS) missing.add(id);
+  }
+  const client = backup.clientOf(source.tenant);
+  for (let cursor: string | null = ""; cursor !== null && missing.size > 0;) {
+    const page = await listRecords(client, source.store, { cursor, snapshot: undefined });
+    for (const { id } of page.records) missing.delete(id);
+    cursor = page.cursor;
+  }
+  return missing.size === 0;
+}
+
+export async function hasUnexpiredKeys(backup: BackupOptions, source: Source): Promise<boolean> {
   for await (const line of readLines(join(backup.file, getFilePath(source)))) {
     if (line.trim() === "") continue;
     const record = parseRecord(JSON.parse(line));
@@ -140,11 +162,10 @@ function createAdapter(
   };
 }
 
-/** Removes the live records that the backup lacks. Returns false instead if the store may still have their effects. */
 async function removeUndone(
   backup: BackupOptions,
   source: IndexedFile,
-  { equalIn, clearedBy }: RestoreOptions,
+  { equalIn, clearedBy }: RemoveOptions,
 ): Promise<boolean> {
   const client = backup.clientOf(source.tenant);
   let page = await listRecords(client, source.store, { cursor: "", snapshot: equalIn });
@@ -199,10 +220,4 @@ async function change(
     { path: { store }, body },
   );
   if (error !== undefined) throw toFailure(error);
-}
-
-function toFailure(error: ConstructorParameters<typeof ServiceFailed>[0]): ServiceFailed {
-  if (error?.code !== "no_such_endpoint") return new ServiceFailed(error);
-  const detail = "The target runs an older version than this command. Deploy this version first.";
-  return new ServiceFailed({ ...error, detail });
 }

@@ -15,7 +15,7 @@ import {
   type KeyValueTarget,
 } from "./key-values.ts";
 import { createPoliciesAdapter } from "./policies.ts";
-import { createStoreImporter } from "./store-import.ts";
+import { importIntoStore } from "./store-import.ts";
 import { createSnapshotReader } from "./store-pages.ts";
 import { assertStoreExists } from "./stores.ts";
 import { createTopicsAdapter } from "./topic-definitions.ts";
@@ -84,7 +84,7 @@ function createStoreTransfer(client: TargetClient, target: KeyValueTarget): File
       const withSnapshot = () => ({ ...adapter, read: createSnapshotReader(client, target) });
       return await exportFile(copy, withSnapshot);
     },
-    importFrom: (copy) => importFile(copy, createStoreImporter(client, target)),
+    importFrom: (copy) => importIntoStore(client, target, copy),
     compareWith: (copy) => compareTarget(copy, adapter),
   };
 }

@@ -5,14 +5,21 @@ import type { TargetClient } from "../target-client.ts";
 import type { KeyRecord } from "./key-record.ts";
 import { type KeyValueTarget, toBatchItem } from "./key-values.ts";
 
+/** Returns the highest version in a backup. If it does not name its snapshot, the end of its export is the best estimate. */
+export const snapshotVersion = ({
+  backupAtMs = 0,
+  snapshotName,
+}: Pick<KeyValueTarget, "backupAtMs" | "snapshotName">): string =>
+  snapshotName ?? `${sequenceAt(backupAtMs, 1)}`;
+
 /** @throws EntryRejectedError, ServiceFailed */
 export function restoreEach(
   client: TargetClient,
   target: KeyValueTarget,
   lines: readonly Line<KeyRecord>[],
 ): Promise<void> {
-  // For a backup that does not name its snapshot, the time at which its export ended is the best estimate.
-  const { store, backupAtMs = 0, snapshotName: snapshot = `${sequenceAt(backupAtMs, 1)}` } = target;
+  const { store } = target;
+  const snapshot = snapshotVersion(target);
   return writeEach(
     lines,
     ({ key }) => key,
@@ -21,6 +28,7 @@ export function restoreEach(
         path: { store },
         body: { ...toBatchItem(record), snapshot },
       });
+      if (error?.code === "precondition_failed") target.run?.noteKept(record.key);
       return getRejectionUnlessPresent(error, target);
     },
   );
