@@ -116,6 +116,8 @@ describe("a board as CSV", () => {
       "member,score,games\nann,5,120,\nben,6,7,": ["2 ann 5", "3 ben 6"],
       "member,score,note\nann,5,late,\nben,6": ["2 ann 5", "3 ben 6"],
       "member;score;games\nann;5;120;\nben;6;7": ["2 ann 5", "3 ben 6"],
+      ",member,score,\n0,ann,5,\n1,ben,6,late": ["2 ann 5", "3 ben 6"],
+      "member,score,games,\nann,5,120,\nben,6,7,": ["2 ann 5", "3 ben 6"],
       "ann,5\rben,6\r": ["1 ann 5", "2 ben 6"],
     };
     for (const [content, rows] of Object.entries(files))
@@ -186,6 +188,12 @@ describe("a board as CSV", () => {
       "member,score,note\nben,9,\nann,1,200,": "line 3: the row has more than 3 cells",
       "member,score,note\nann,12,5,\nben,9,": "line 2: the row has more than 3 cells",
       "member,score,note\nann,1,200,\nben,-12,000,": "line 2: the row has more than 3 cells",
+      "member,score,\nann,7,15,\nben,0,41,": "line 2: the row has more than 3 cells",
+      "member,score,\nann,7,\nben,0,41": "line 3: the row has a value in a column without a name",
+      "member,score,,note\nann,7,15,late": "line 2: the row has a value in a column without a name",
+      "member,score,note,\nann,7,15,late": "so its score may be 7,15",
+      "member,score,note,\nann,7,15,,": "line 2: the row has more than 4 cells",
+      "score;member;\n5;Lee; Z;": "which may be the rest of its member",
       'Top\nmember,score,note\n\nann,1,"a\nben,2,"b"': "line 4: a quoted cell has no closing quote",
       "member,score\nann,1\nben,2\nTotal,3": "line 4: Total is the sum",
       "member,score\nann,４，２００": "without separators or units, not ４，２００",

@@ -87,7 +87,7 @@ interface Inspection {
   readonly scores: ScoreColumn;
   /**
    * The number of cells that all rows have, which exceeds the header's if each ends with a separator. It is 0 if every score
-   * may have a thousands separator instead.
+   * may have a thousands separator instead, or the header ends with a separator too.
    */
   readonly paddedWidth: number;
 }
@@ -107,7 +107,7 @@ async function inspectFile(file: string, options: CsvOptions): Promise<Inspectio
     widthMin = Math.min(widthMin, cells.length);
     mayAllBeCut &&= WITH_THOUSANDS.test(`${cells[scoreIndex]},${cells[scoreIndex + 1]}`);
   }
-  const paddedWidth = mayAllBeCut ? 0 : widthMin;
+  const paddedWidth = mayAllBeCut || table.names.at(-1) === "" ? 0 : widthMin;
   if (table.member === member && table.score === score) return { table, scores, paddedWidth };
   const guess = { "member-column": table.member, "score-column": table.score };
   const found = table.line === 0 ? "no header" : table.names.filter(Boolean).join(", ");
@@ -137,12 +137,20 @@ const sumWarning = ({ member, score }: { member: string; score: number }, board:
 function parseRow(cells: readonly string[], table: Table, paddedWidth: number) {
   const { names } = table;
   // The rest of a score with a comma moves the later cells to the right, and the last of them may be empty.
-  const mayBeCut =
-    table.separator === "," &&
-    cells.length > Math.max(names.length, paddedWidth) &&
-    /^\p{Nd}/u.test(cells[names.indexOf(table.score) + 1] ?? "");
+  const afterScore = names.indexOf(table.score) + 1;
+  const mayContinue = table.separator === "," && /^\p{Nd}/u.test(cells[afterScore] ?? "");
+  const mayBeCut = mayContinue && cells.length > Math.max(names.length, paddedWidth);
   if (mayBeCut || cells.slice(names.length).some((cell) => cell !== "")) {
     return `the row has more than ${names.length} cells. Put double quotes around a member that contains the separator, and write scores without separators`;
+  }
+  const isUnnamed = (index: number) => names[index] === "" && (cells[index] ?? "") !== "";
+  if (mayContinue && cells.some((_, index) => index >= afterScore && isUnnamed(index))) {
+    return `the row has a value in a column without a name, so its score may be ${cells[afterScore - 1]},${cells[afterScore]}. Put double quotes around a score that has a comma, or name the column`;
+  }
+  // If the score came later, a split member would move text into its column.
+  const afterMember = names.indexOf(table.member) + 1;
+  if (afterMember > afterScore && isUnnamed(afterMember)) {
+    return "the row has a value in a column without a name, which may be the rest of its member. Put double quotes around a member that contains the separator, or name the column";
   }
   const [member = "", score = ""] = [table.member, table.score].map(
     (name) => cells[names.indexOf(name)],
