@@ -33,10 +33,10 @@ export async function prepareRestore(
   const lookup = { entry: null, generation, isDamaged };
   if (!entry?.content || !isLive(entry, nowMs)) return { write, lookup };
   if (!isCurrent && entry.sequence <= write.backupSequence) return { write, lookup };
-  const { type, value, untilMs, timer = null } = entry.content;
+  const { type, value, untilMs } = entry.content;
   const ttlMs = untilMs === undefined ? undefined : untilMs - nowMs;
   // Copied, because a view would keep its whole block in memory.
-  return { write: { ...write, content: { type, value: value.slice(), ttlMs, timer } }, lookup };
+  return { write: { ...write, content: { type, value: value.slice(), ttlMs } }, lookup };
 }
 
 /** Finds the newest entry that can be read. It is not current if damage may hide a newer one. */

@@ -21,9 +21,9 @@ import {
   LIST_RECORDS,
   RESTORE,
 } from "./backup-schema.ts";
-import { parseTimer } from "./timers.ts";
 import { callRequestStore, getStoreRef, type StoreCall, writeUntilKnown } from "./call-store.ts";
 import { reject } from "./problems.ts";
+import { parseTimer } from "./timers.ts";
 
 export const storeBackupRoutes = [
   endpoint("POST /stores/{store}/restore", RESTORE, (call) => restoreKey(call, call.body)),

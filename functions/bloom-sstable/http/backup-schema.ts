@@ -11,9 +11,9 @@ import { TtlMs } from "../../http/key-value/expiry.ts";
 import { Key, REPLAY_HEADERS, ValueBase64, Version } from "../../http/key-value/schema.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { Name } from "../../http/request/names.ts";
-import { Timer } from "./timer-schema.ts";
 import { ImportId, ImportRun, ImportTimes } from "./import-schema.ts";
 import { OBJECT_PROBLEMS, StoreParams } from "./schema.ts";
+import { Timer } from "./timer-schema.ts";
 
 /** Holds the largest value in base64, or a page of records. */
 const BODY_BYTES_MAX = 512 * 1_024;
