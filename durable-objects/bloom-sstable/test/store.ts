@@ -9,7 +9,7 @@ import type { TableStorage } from "../storage/table-storage.ts";
 import { byteKey, textOfKey } from "../table/byte-key.ts";
 import type { VerifyResult } from "../verify.ts";
 import { IsolateMemory } from "../write/isolate-memory.ts";
-import type { StoreWritten } from "../write-types.ts";
+import type { NewContent, StoreWritten } from "../write-types.ts";
 
 const DEADLINE_MS = 10_000;
 const ENCODER = new TextEncoder();
@@ -34,6 +34,7 @@ interface TestWrite {
   readonly key: string;
   readonly text: string | null;
   readonly ttlMs?: number | undefined;
+  readonly timer?: NewContent["timer"];
   readonly condition?: Precondition;
 }
 
@@ -91,11 +92,17 @@ export class TestStore {
     return this.write({ key, text });
   }
 
-  write({ key, text, ttlMs, condition = { kind: "none" } }: TestWrite): Promise<StoreWritten> {
+  write({
+    key,
+    text,
+    ttlMs,
+    timer,
+    condition = { kind: "none" },
+  }: TestWrite): Promise<StoreWritten> {
     const value = new Uint8Array(ENCODER.encode(text ?? ""));
     return this.lsm.write({
       key: byteKey(key),
-      content: text === null ? null : { type: "text/plain", value, ttlMs },
+      content: text === null ? null : { type: "text/plain", value, ttlMs, timer },
       op: { id: `${crypto.randomUUID()}`, body: "", nonce: "" },
       condition,
       expiresAtMs: this.#clock() + DEADLINE_MS,

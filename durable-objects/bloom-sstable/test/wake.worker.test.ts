@@ -124,6 +124,31 @@ describe("waking a store with many tables and a long history", () => {
   );
 });
 
+describe("waking a store with timers", () => {
+  it("reads one more row for each topic, however many timers it has", ({ expect }) =>
+    inObject(async (state) => {
+      const store = new TestStore({ sql: objectSql(state.storage) });
+      const owner = { instance: "test", tenant: "main", store: "holds" };
+      const readAfter = async (prefix: string, count: number, topics: readonly string[]) => {
+        const operations = times(count).map((at) => {
+          const topic = topics[at % topics.length];
+          const timer = topic ? { topic, atMs: Date.now() + HOUR_MS + at, owner } : undefined;
+          return { key: prefix + at, content: { type: "", value: new Uint8Array(), timer } };
+        });
+        const op = { id: prefix, body: "", nonce: "" };
+        await store.lsm.writeBatch({ operations, op, expiresAtMs: Date.now() + HOUR_MS });
+        const { read, written } = await wake(state, (object) => object.get(`${prefix}0`));
+        expect(written).toBe(0);
+        // The log has its own bound.
+        return read - store.lsm.internals.rows.logRows();
+      };
+      const withoutTimers = await readAfter("a", 1, []);
+      const withFew = await readAfter("b", 3, ["x", "y", "z"]);
+      expect(withFew - withoutTimers).toBeLessThanOrEqual(4);
+      expect(await readAfter("c", 3_000, ["x", "y", "z"])).toBe(withFew);
+    }));
+});
+
 describe("a store that was never written", () => {
   it("is created by its first write, and by no other call", ({ expect }) =>
     inObject(async (state) => {

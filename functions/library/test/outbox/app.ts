@@ -217,10 +217,20 @@ export class SstableStore extends Base {
 
 /** Whether a method is starting others, as `many` does. They belong to its event. */
 let isNested = false;
-const EVENTS = ["alarm", "applyBatch", "many", "get", "flush", "stats", "erase"] as const;
+const EVENTS = [
+  "alarm",
+  "applyBatch",
+  "many",
+  "get",
+  "flush",
+  "stats",
+  "erase",
+  "writeWithTimer",
+] as const;
 for (const method of EVENTS) {
+  const original = SstableStore.prototype[method];
   Reflect.set(SstableStore.prototype, method, function (this: SstableStore, ...args: unknown[]) {
-    const run = () => Reflect.apply(Base.prototype[method], this, args);
+    const run = () => Reflect.apply(original, this, args);
     if (isNested) return run();
     // An event that has woken the object includes its constructor.
     if (currentEvent().method === "constructor") currentEvent().method = method;

@@ -158,6 +158,10 @@ export async function startApp({ redis, hasMonitor = true, hasBucket, owner, fol
         const { data } = await kv.request("GET /bloom-sstable/stores/{store}/stats", { path });
         return data?.outbox;
       },
+      async timers() {
+        const { data } = await kv.request("GET /bloom-sstable/stores/{store}/stats", { path });
+        return data?.timers;
+      },
       /** The payloads in a topic, by partition and in order. */
       async payloads(topic: string) {
         const payloads: unknown[] = [];
