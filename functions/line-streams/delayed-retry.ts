@@ -46,6 +46,14 @@ export function isDelayed(messages: readonly NewMessage[]): boolean {
   return messages.some(({ delayMs = 0, deliverAtMs }) => delayMs > 0 || deliverAtMs !== undefined);
 }
 
+/** Returns how long after `nowMs` the first of these messages is due. */
+export function firstDueInMs(messages: readonly NewMessage[], nowMs: number): number {
+  const delays = messages.map(
+    ({ delayMs = 0, deliverAtMs }) => (deliverAtMs ?? nowMs + delayMs) - nowMs,
+  );
+  return Math.min(...delays);
+}
+
 /** Stored with the result of a send, so it must never change for the same messages. */
 export function fingerprintMessages(messages: readonly NewMessage[]): string {
   const hasDelays = isDelayed(messages);

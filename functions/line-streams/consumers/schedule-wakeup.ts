@@ -14,6 +14,7 @@ import type { ConsumersDescription } from "../../../shared/protocols/line-stream
 import { type Deps, missingStore, type Stores } from "../../runtime/deps.ts";
 import { callNamedObject, objectBinding } from "../../runtime/durable-object-call.ts";
 import { NotConfigured } from "../../runtime/not-configured.ts";
+import type { WriteEffects } from "../context.ts";
 import { groupsToWake, type TopicName } from "./registry.ts";
 import type { Descriptions } from "./succession.ts";
 
@@ -26,6 +27,8 @@ export type WakeupResult = "expected" | "too_many_topics";
 export interface WakeOptions {
   /** Also ends the group's wait for a rate limit (`rate-limit-wait.ts`). */
   readonly skipsWait: boolean;
+  /** How long it takes until the first of the new messages is due. Default: 0. */
+  readonly dueInMs?: number | undefined;
 }
 
 /** The Durable Object of one group. */
@@ -64,14 +67,13 @@ const ANNOUNCEMENT_CACHE = { entriesMax: 1_000, ttlMs: ANNOUNCEMENT_REUSE_MS };
  * the tenant has reached its topic limit.
  *
  * @param write gets the push groups that the sender has taken care of
- * @param retriedGroup a group that was told to retry now
  */
 export async function withWakeup<Reply>(
   deps: Deps,
   stores: Stores,
   source: TopicName,
   write: (knownGroups: readonly string[]) => Promise<Reply>,
-  retriedGroup?: string,
+  { retriedGroup, dueInMs }: WriteEffects = {},
 ): Promise<Reply | null> {
   const declared = groupsToWake(deps.config, source);
   const topic = objectName(deps, source);
@@ -114,7 +116,9 @@ export async function withWakeup<Reply>(
     return await write(knownGroups);
   } finally {
     deps.afterReply((backgroundStores) =>
-      callAll(backgroundStores, (stub, group) => stub.wake({ skipsWait: group === retriedGroup })),
+      callAll(backgroundStores, (stub, group) =>
+        stub.wake({ skipsWait: group === retriedGroup, dueInMs }),
+      ),
     );
   }
 }

@@ -23,6 +23,8 @@ const BACKLOG_BATCHES = 10;
 const BATCH_SIZE = 100;
 /** Slow handlers finish one by one, so their messages share no request. */
 const SLOW_HANDLER_MS = 500;
+/** Each message becomes due halfway between two sends. */
+const DELAY_MS = 2_500;
 
 /**
  * Measures delivery, which takes about seven minutes.
@@ -34,15 +36,19 @@ export async function measureConsumer(
 ): Promise<CountsByPattern[string]> {
   const [one, many] = [sends["send a message"], sends[`send a message, ${BATCH_SIZE} at once`]];
   if (!one || !many) throw new Error("Measure the sends of line-streams first.");
-  const [lone, spaced, backlog, slow] = await Promise.all([
+  const [lone, spaced, loneDelayed, spacedDelayed, backlog, slow] = await Promise.all([
     measureDelivery({ sends: 1, size: 1, each: one }),
     measureDelivery({ sends: SPACED_MESSAGES, size: 1, each: one }),
+    measureDelivery({ sends: 1, size: 1, delayMs: DELAY_MS }),
+    measureDelivery({ sends: SPACED_MESSAGES, size: 1, delayMs: DELAY_MS }),
     measureDelivery({ sends: BACKLOG_BATCHES, size: BATCH_SIZE, each: many }),
     measureDelivery({ sends: 2, size: BATCH_SIZE, each: many, handlerMs: SLOW_HANDLER_MS }),
   ]);
   return {
     "deliver to consumers(), after a pause": lone,
     "deliver to consumers(), one at a time": spaced,
+    "send with a delay and deliver, after a pause": loneDelayed,
+    "send with a delay and deliver, one at a time": spacedDelayed,
     "deliver to a webhook, in a backlog": backlog,
     [`deliver to a webhook, in a backlog, ${SLOW_HANDLER_MS} ms handler`]: slow,
   };
@@ -52,8 +58,9 @@ interface Traffic {
   readonly sends: number;
   /** Messages in each send. */
   readonly size: number;
-  /** What sending one message costs without a consumer. */
-  readonly each: OperationCounts;
+  /** What sending one message costs without a consumer. Without it, the result includes the send. */
+  readonly each?: OperationCounts;
+  readonly delayMs?: number;
   /** The receiver takes from 0.5 to 1.5 times this long. */
   readonly handlerMs?: number;
 }
@@ -63,14 +70,15 @@ async function measureDelivery({
   sends,
   size,
   each,
+  delayMs = 0,
   handlerMs = 0,
 }: Traffic): Promise<OperationCounts> {
   let delivered = 0;
   const receiver = createServer((request, response) => {
     delivered += 1;
-    const delayMs = handlerMs * (0.5 + ((delivered * 37) % 101) / 100);
+    const busyMs = handlerMs * (0.5 + ((delivered * 37) % 101) / 100);
     const respond = () => response.end();
-    request.resume().on("end", handlerMs > 0 ? () => setTimeout(respond, delayMs) : respond);
+    request.resume().on("end", handlerMs > 0 ? () => setTimeout(respond, busyMs) : respond);
   });
   await once(receiver.listen(0, "127.0.0.1"), "listening");
   const webhook = {
@@ -85,11 +93,11 @@ async function measureDelivery({
   try {
     const topic = createClient({ url: worker.url, key: API_KEY }).topic(webhook.topic);
     // Creates the topic and the group, and loads the scripts.
-    await topic.send(0);
+    await topic.send(0, { delayMs });
     await sleep(WIND_DOWN_MS);
     const before = { ...(await worker.counts()), workerRequests: 0 };
     for (let sent = 0; sent < sends; sent += 1) {
-      await topic.sendAll(Array.from({ length: size }, (_, payload) => ({ payload })));
+      await topic.sendAll(Array.from({ length: size }, (_, payload) => ({ payload, delayMs })));
       await sleep(SEND_INTERVAL_MS);
     }
     const messages = sends * size;
@@ -97,9 +105,9 @@ async function measureDelivery({
     if (delivered !== 1 + messages) {
       throw new Error(`${1 + messages} messages were sent, but ${delivered} were delivered.`);
     }
-    const after = { ...(await worker.counts()), workerRequests: 0 };
+    const after = { ...(await worker.counts()), workerRequests: sends };
     return buildCounts((name) => {
-      const perMessage = (after[name] - before[name]) / messages - each[name];
+      const perMessage = (after[name] - before[name]) / messages - (each?.[name] ?? 0);
       return Math.max(0, Number(perMessage.toFixed(1)));
     });
   } finally {

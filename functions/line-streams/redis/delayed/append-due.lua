@@ -10,8 +10,9 @@
 -- other partitions.
 --
 -- append_due returns the time until which no message is due, at most RECHECK_MS ahead, and whether another partition
--- has a message to retry. If so, the poll of that partition has to check too. Once the budget is spent, the remaining
--- messages stay due, in their order.
+-- has a message to retry. If so, the poll of that partition has to check too. A third value is the number of delayed
+-- messages that remain, or nil if there are too many to tell. Once the budget is spent, the remaining messages stay
+-- due, in their order.
 --
 -- Needs from budget.lua: has_budget, spend_on_copy
 -- Defines: PARKED_OFFSET, append_due
@@ -156,5 +157,5 @@ local function append_due(delayed_key, messages_key, streams, partitions, now)
   if has_more and (is_rescored or #done > 0) then
     check_again_at(now)
   end
-  return next_ms, has_other_retry
+  return next_ms, has_other_retry, #listed < 2 * DUE_MAX and #listed / 2 - #done or nil
 end

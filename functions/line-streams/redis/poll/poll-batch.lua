@@ -3,6 +3,7 @@
 --
 -- Needs from pending-limit.lua: PARTITION_PENDING_MAX, pending_counts
 -- Needs from deliveries.lua: NO_NONCE, encode_delivery
+-- Needs from poll-group.lua: set_group_field, store_group_fields
 -- Defines: add_to_batch, count_held, new_batch, release_batch, store_deliveries
 
 local MESSAGE_OVERHEAD_BYTES = 200
@@ -73,7 +74,7 @@ local function rewind(poll, partition)
 end
 
 -- Turns the claims into deliveries, and fills batch.messages. A partition whose claims cannot be stored is left out.
-local function store_deliveries(poll, batch)
+local function store_deliveries(poll, group, batch)
   for _, partition in ipairs(poll.partitions) do
     if #partition.claims > 0 and store_claims(poll, partition) then
       count_held(batch, poll.consumer, #partition.claims)
@@ -91,10 +92,13 @@ local function store_deliveries(poll, batch)
     end
   end
   for consumer, change in pairs(batch.held_changes) do
-    if change ~= 0 then
+    if consumer == poll.consumer then
+      set_group_field(poll, 'c ' .. consumer, group.held_by_consumer + change)
+    elseif change ~= 0 then
       redis.pcall('HINCRBY', poll.group_key, 'c ' .. consumer, change)
     end
   end
+  store_group_fields(poll)
   if batch.is_over_size then
     redis.call('HDEL', poll.group_key, 'quiet')
   end

@@ -5,7 +5,10 @@
 
 -- Without delayed messages, group.next_delayed_ms is only the time of the next check.
 local function has_delayed(poll, backlog)
-  return backlog.may_have_delayed and redis.call('EXISTS', poll.delayed_key) == 1
+  if backlog.has_delayed == nil then
+    return redis.call('EXISTS', poll.delayed_key) == 1
+  end
+  return backlog.has_delayed
 end
 
 -- Returns when the next message can be delivered even if nothing new is produced, or math.huge for never.

@@ -43,9 +43,9 @@ const untilAsleep = (topic: string, handled = 0) =>
     return state.isAsleep && state.handled >= handled;
   }, PATIENT);
 
-async function deliver(topic: string): Promise<void> {
+async function deliver(topic: string, action = "send"): Promise<void> {
   const { handled } = await act(`state/${topic}/work`);
-  await act(`send/${topic}`);
+  await act(`${action}/${topic}`);
   await untilAsleep(topic, handled + 1);
 }
 
@@ -62,8 +62,8 @@ async function windDown(topic: string): Promise<void> {
 
 describe("a message to consumers() on a topic with a retention", () => {
   it.for([
-    ["unordered", 25],
-    ["ordered", 25],
+    ["unordered", 24],
+    ["ordered", 24],
   ] as const)("takes the commands in docs/costs.md: %s", async ([topic, delivery], { expect }) => {
     await deliver(topic);
     await windDown(topic);
@@ -77,5 +77,14 @@ describe("a message to consumers() on a topic with a retention", () => {
     expect([0, 1, 3, 4].map((extra) => delivery + extra)).toContain(
       await countCommands(direct, () => deliver(topic)),
     );
+  });
+
+  it("takes no fetch between a delayed send and its due time", async ({ expect }) => {
+    await deliver("unordered", "delay");
+    const counts: number[] = [];
+    for (let n = 0; n < 5; n += 1)
+      counts.push(await countCommands(direct, () => deliver("unordered", "delay")));
+    // The send takes 11, the fetch 15 and the acknowledgement 9. A stall can add a fetch.
+    expect(Math.min(...counts)).toBe(35);
   });
 });
