@@ -126,10 +126,10 @@ describe("the commands that Redis runs", () => {
     // Simulates a group created by an earlier version, whose first poll discovers that there are no delayed messages.
     await direct.hdel(fixture.keys(topic).group(OF.group).group, "delayed");
     await round();
-    expect(await round()).toEqual({ produce: 5, poll: 9, ack: 9, "empty poll": 6 });
+    expect(await round()).toEqual({ produce: 5, poll: 8, ack: 9, "empty poll": 6 });
   });
 
-  it("are 9 to fetch a batch from a backlog, and 9 to acknowledge it", async ({ expect }) => {
+  it("are 8 to fetch a batch from a backlog, and 9 to acknowledge it", async ({ expect }) => {
     const topic = await calls.newTopic({ partitions: 4 });
     await calls.newGroup(topic);
     await calls.produce(
@@ -158,7 +158,7 @@ describe("the commands that Redis runs", () => {
     await fetchBatch();
     await acknowledge();
     // That clock takes the place of `TIME`.
-    expect([(await commands(fetchBatch)) + 1, await commands(acknowledge)]).toEqual([9, 9]);
+    expect([(await commands(fetchBatch)) + 1, await commands(acknowledge)]).toEqual([8, 9]);
   });
 
   it("are a few more for delayed messages, and for polls only when one is due", async ({
@@ -179,10 +179,10 @@ describe("the commands that Redis runs", () => {
     spent["poll when it is due"] = await commands(() => calls.take(topic));
     spent["empty poll after"] = await commands(() => calls.take(topic));
     expect(spent).toEqual({
-      "delayed behind another": 10,
+      "delayed behind another": 9,
       "empty poll before": 6,
-      "delayed before all others": 12,
-      "poll when it is due": 15,
+      "delayed before all others": 11,
+      "poll when it is due": 13,
       "empty poll after": 6,
     });
   });

@@ -52,6 +52,8 @@ export const app: ExportedHandler<Env> = {
     const object = env.OBJECTS.getByName(["main", "main", ...names].join("/"));
     if (action === "send") await patterns(env).topic(names.join()).send(1);
     if (action === "delay") await patterns(env).topic(names.join()).send(1, { delayMs: 300 });
+    if (action === "remind")
+      await patterns(env).topic(names.join()).send(1, { delayMs: retentionMs });
     if (action === "ring") await object.ring();
     if (action === "evict") await object.evict().catch(() => undefined);
     return Response.json({ handled, isAsleep: action === "state" && (await object.isAsleep()) });

@@ -79,7 +79,8 @@ describe("a message to consumers() on a topic with a retention", () => {
     );
   });
 
-  it("takes no fetch between a delayed send and its due time", async ({ expect }) => {
+  it("takes no fetch until it is due, if another one is waiting", async ({ expect }) => {
+    await act("remind/unordered");
     await deliver("unordered", "delay");
     const counts: number[] = [];
     for (let n = 0; n < 5; n += 1)
