@@ -39,7 +39,10 @@ export const storeBackupRoutes = [
         errors: [{ at: "query.snapshot", message: "is ahead of the store" }],
       });
     const { records, sequence, after } = page;
-    return json({ records, snapshot: String(sequence), cursor: after }, 200);
+    return json(
+      { records, snapshot: String(sequence), cursor: after, isImporting: page.isImporting },
+      200,
+    );
   }),
   endpoint("POST /stores/{store}/idempotency-records", CHANGE_RECORDS, async (call) => {
     const reply = await writeUntilKnown(call, (stub, expiresAtMs) =>

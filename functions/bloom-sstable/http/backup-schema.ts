@@ -105,6 +105,10 @@ export const LIST_RECORDS = {
         records: z.array(z.object(IdempotencyRecord.shape)).readonly(),
         snapshot: z.string(),
         cursor: z.string().nullable(),
+        isImporting: z
+          .boolean()
+          .optional()
+          .meta({ description: "Whether the store has an unfinished import" }),
       }),
     },
   },

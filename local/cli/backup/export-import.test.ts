@@ -570,7 +570,7 @@ describe("the backup of a store", () => {
       const { text } = await importAll(
         bank.backup(
           async ({ pathname }) => {
-            if (pathname.endsWith("/idempotency-records")) return;
+            if (/\/(?:idempotency-records|import)$/.test(pathname)) return;
             calls.push(basename(pathname));
             if (calls.at(-1) === "batch") await beforeBatch?.(calls.length);
           },
@@ -592,7 +592,7 @@ describe("the backup of a store", () => {
     expect([counts, await bank.total()]).toEqual(["6 594", 604]);
   });
 
-  it("skips each store that is not empty, even if it has none of the backup's keys", async ({
+  it("skips each store that has changed, even if it has none of the backup's keys", async ({
     expect,
   }) => {
     const bank = await createBank("in-use");
@@ -603,9 +603,9 @@ describe("the backup of a store", () => {
     for (const store of [emptied, movedOn]) await store.delete("hold");
     await movedOn.set("booking", 1);
     await expect(importAll(backup)).rejects.toThrow(
-      /^Skipped bloom-sstable, store moved-on,.*\nTo add.*\n.*--store moved-on --replace/,
+      /^(?:Skipped .*\n){2}.*--store emptied\.\nTo add.*\n.*--store moved-on --replace/,
     );
-    expect([await emptied.get("hold"), await movedOn.get("hold")]).toEqual([1, null]);
+    expect([await emptied.get("hold"), await movedOn.get("hold")]).toEqual([null, null]);
 
     await client.store("in-use").set("booking", 1);
     const file = getFilePath({ tenant: "in-use", pattern: "bloom-sstable", store: "moved-on" });
@@ -630,7 +630,8 @@ describe("the backup of a store", () => {
     // Seven stores fail after b has been restored, while j is still waiting.
     const writes = holdRequests("/batch");
     const failOthers: Intercept = async (url) => {
-      if (/stores\/[bj]\/|\/(?:keys|idempotency-records)$/.test(url.pathname)) return undefined;
+      if (/stores\/[bj]\/|\/(?:keys|idempotency-records|import)$/.test(url.pathname))
+        return undefined;
       await writes.intercept(url);
       if (url.pathname.includes("/i/")) return undefined;
       return unavailable();
@@ -649,9 +650,10 @@ describe("the backup of a store", () => {
     await exportAll(bank.backup());
     await bank.kv.store("large").clear();
     const calls: string[] = [];
-    const { text } = await importAll(bank.backup(({ pathname }) => calls.push(basename(pathname))));
+    const record: Intercept = ({ pathname }) => calls.push(basename(pathname));
+    const { text } = await importAll(bank.backup(record, { store: "large" }));
     expect([calls, text]).toEqual([
-      ["keys", "idempotency-records", "batch", "batch"],
+      ["import", "keys", "idempotency-records", "import", "batch", "batch", "import"],
       expect.stringContaining("5 records were written"),
     ]);
   });

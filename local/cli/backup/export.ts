@@ -23,6 +23,9 @@ const { options, operands } = readCommandLine({
   },
   operands: FILE_OPERAND,
   more: `${describeExclusions({ patterns: null })}
+  - stores that have not been used since 0.1.0. Read one key from such a store to have it listed
+  - policies in Durable Objects that have not been used since before 0.17.0, if their tenant has no
+    API key and no other data. Export them with --tenant
 
 Each store of bloom-sstable is exported from one snapshot, so its batches stay whole. The other
 patterns have no snapshot: records that change during the export may not agree with each other.

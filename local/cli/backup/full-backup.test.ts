@@ -163,9 +163,8 @@ describe("a backup", () => {
   it("lists what it excludes", ({ expect }) => {
     expect(exportSaid).toContain("topic unread are not exported: 1 waiting, 1 delayed.");
     expect(exportSaid).not.toContain("topic orders");
-    expect(exportSaid).toMatch(
-      /Not included in a backup:.*messages.*sessions.*stores that.*policies/s,
-    );
+    expect(exportSaid).toMatch(/Not included in a backup:.*messages.*sessions/s);
+    expect(exportSaid).not.toMatch(/old version|used since/);
   });
 
   it("includes every tenant, and restores missing data without replacing newer data", async ({

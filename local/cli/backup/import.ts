@@ -16,12 +16,12 @@ import { COPY_OPTIONS, FILE_OPERAND, RETRY_HELP, runCopy } from "./shared-option
 const { options, operands } = readCommandLine({
   usage: commandText("import"),
   summary:
-    "Imports a file into a pattern, overwriting records with the same name. --all restores the parts of a backup that are empty in the target. After an interruption, run the command again.",
+    "Imports a file into a pattern, overwriting records with the same name. --all restores the parts of a backup that the target has lost. After an interruption, run the command again.",
   options: {
     ...COPY_OPTIONS,
     store: {
       ...COPY_OPTIONS.store,
-      help: `${COPY_OPTIONS.store.help}. With --all: restore only this store`,
+      help: `${COPY_OPTIONS.store.help}. With --all: restore only this store, even if it was emptied or erased`,
     },
     merge: {
       kind: "flag",
@@ -55,6 +55,7 @@ const { options, operands } = readCommandLine({
   more: `A key-value line: {"key":"greeting","value":"Hello"}
 Without a "contentType", the library parses a value that is JSON. "text/plain" keeps it a string.
 Optional: "contentType", "valueBase64" instead of "value", and "expiresAt":"2027-01-31T12:00:00Z".
+For a store also "timer":{"topic":"due-holds","at":"2027-01-31T12:00:00Z"}.
 To see the format of another pattern, export it. Of two lines for one key, the last one counts, even if
 it has expired. A member may appear only once in a ranking, unless the file is an export.
 
@@ -73,10 +74,12 @@ definition without a revision counts as revision 1.
 A repeated import of one file resumes if the service still has the earlier lines, and otherwise
 starts over.
 
---all restores each store, and each other pattern of a tenant, only if it is empty. It names those
-that differ from the backup, and exits with 1. An interrupted run can be continued for a day, from
-the progress in FILE.restoring. --merge names the records whose live value differs from the backup,
-in FILE.kept if there are many.
+--all restores a store only if the target has never had it, or if it is empty and --store names it.
+It restores each other pattern of a tenant only if that is empty. It names what it skips, and exits
+with 1. An interrupted store can be continued at any time, and sends no timers until then. The other
+patterns can be continued for a day, from the progress in FILE.restoring. --merge names the records
+whose live value differs from the backup, and a store's keys that were written since, in FILE.kept
+if there are many.
 
 ${RETRY_HELP}
 

@@ -80,13 +80,14 @@ export function openPartialBackup(backup: BackupOptions): PartialBackup {
         onProgress: progressOf(file),
       });
       if (!done.isComplete) return;
-      const idempotency =
+      const ofRecords =
         snapshotName === undefined
-          ? undefined
+          ? {}
           : await exportRecords({ ...backup, file: folder, signal }, source, snapshotName);
-      if (idempotency === null) return;
+      if (ofRecords === null) return;
       const { tenant, pattern, store } = source;
-      const { records, sha256, gaps } = done;
+      const { records, sha256 } = done;
+      const { idempotency, gaps = done.gaps } = ofRecords;
       const snapshot = pattern === "bloom-sstable" ? true : undefined;
       const entry = {
         tenant,

@@ -1,12 +1,16 @@
 /** @module The notices in which `export --all` and `import` list what a restore does not bring back. */
+
 import type { PatternId } from "../../../shared/patterns.ts";
+import type { Manifest } from "../../../shared/tooling.ts";
+import type { MissingSettings } from "./missing-databases.ts";
 import type { ExportablePattern } from "./patterns/patterns.ts";
 
 interface Selection {
   /** The selected patterns, or null for all. */
   readonly patterns: readonly ExportablePattern[] | null;
   /** The target's tooling mount, which lists the patterns that the app uses. */
-  readonly mount?: { readonly patterns: readonly string[] } | null | undefined;
+  readonly mount?: Pick<Manifest, "patterns" | "databases"> | null | undefined;
+  readonly missingSettings?: MissingSettings | undefined;
 }
 
 export const NODE_BASED_PATTERNS = [
@@ -15,18 +19,34 @@ export const NODE_BASED_PATTERNS = [
   "sharding-replica",
 ] as const;
 
-export const CACHE_NOTICE =
-  "A restore leaves cached values in place. If kv.cached reads the restored data, invalidate its IDs with kv.forget, or wait until they expire.";
+const hasRedis = ({ mount, missingSettings }: Selection) =>
+  mount?.databases.redis ?? !missingSettings?.has("line-streams");
 
-/** Lists the kinds of data that a backup of the selected patterns does not include. */
-export function describeExclusions({ patterns, mount }: Selection): string {
+/** A notice if the target can have cached values. */
+export const cacheNotice = (selection: Selection): string[] =>
+  hasRedis(selection)
+    ? [
+        "A restore leaves cached values in place. If kv.cached reads the restored data, invalidate its IDs with kv.forget, or wait until they expire.",
+      ]
+    : [];
+
+/** Lists the kinds of data that the target can have, and that a backup of the selected patterns does not include. */
+export function describeExclusions(selection: Selection): string {
+  const { patterns, mount, missingSettings } = selection;
   const uses = (name: PatternId) => mount?.patterns.includes(name) ?? true;
   const has = (...names: readonly ExportablePattern[]) =>
-    names.some((name) => patterns?.includes(name) ?? true);
+    names.some((name) => (patterns?.includes(name) ?? uses(name)) && !missingSettings?.has(name));
   const kinds: readonly (readonly [applies: boolean, text: string])[] = [
-    [has("line-streams"), "messages: queued, delayed, unacknowledged and dead letters"],
-    [uses("session-store"), "sessions with their carts"],
-    [uses("distributed-lock"), "locks"],
+    [
+      // A store can send messages even if the mount does not list their pattern.
+      has("line-streams") || (has("bloom-sstable") && hasRedis(selection)),
+      "messages: queued, delayed, unacknowledged and dead letters",
+    ],
+    [
+      patterns === null && uses("session-store") && hasRedis(selection),
+      "sessions with their carts",
+    ],
+    [patterns === null && uses("distributed-lock"), "locks"],
     [
       true,
       `idempotency keys${has("bloom-sstable") ? ", except those of a store's batches and increments" : ""}`,
@@ -34,14 +54,6 @@ export function describeExclusions({ patterns, mount }: Selection): string {
     [has("rate-limiting"), "rate limit usage and reservations"],
     [has("cache-aside"), "values of kv.cached, and rows whose id is not a valid item id"],
     [has(...NODE_BASED_PATTERNS, "bloom-sstable", "cache-aside"), "versions and fencing tokens"],
-    [
-      has("bloom-sstable"),
-      "stores that GET /bloom-sstable/stores does not list: those written by an old version and unused since. Read one key from such a store to have it listed",
-    ],
-    [
-      has("rate-limiting"),
-      "policies in Durable Objects that an old version stored and that are unused since, if their tenant has no API key and no other data. Export them with --tenant",
-    ],
   ];
   const lines = kinds.filter(([applies]) => applies).map(([, text]) => `  - ${text}`);
   return ["Not included in a backup:", ...lines].join("\n");

@@ -39,6 +39,8 @@ const IdempotencyRecord = z.object({
 });
 type IdempotencyRecord = z.infer<typeof IdempotencyRecord>;
 
+const UNFINISHED_IMPORT = "Its import was unfinished during the export, so it may lack keys.";
+
 const NO_RECORDS_NOTICE =
   "This backup is from before 0.17.0, and lacks the idempotency keys of its stores. A batch that it contains can be applied again if it is resent within its day. To replay a batch that --replace has undone, give it a new key.";
 
@@ -60,7 +62,7 @@ export function listChecksums(folder: string, entry: IndexedFile) {
 }
 
 /**
- * Exports the records of a snapshot, and returns their entry for the index, or null if the signal has aborted. A store
+ * Exports the records of a snapshot, and returns what the index says about them, or null if the signal has aborted. A store
  * without records gets no file.
  *
  * @throws ServiceFailed
@@ -69,14 +71,14 @@ export async function exportRecords(
   backup: BackupOptions,
   source: Source,
   snapshot: string,
-): Promise<IndexedFile["idempotency"] | null> {
+): Promise<Pick<IndexedFile, "idempotency" | "gaps"> | null> {
   const file = join(backup.file, getRecordsPath(source));
   rmSync(file, { force: true });
   const options = { ...backup, file, repeat: "restart", onProgress() {} } as const;
   const done = await exportFile(options, () => createAdapter(backup, source, snapshot));
   if (!done.isComplete) return null;
   if (done.records === 0) rmSync(file);
-  return { records: done.records, sha256: done.sha256 };
+  return { idempotency: { records: done.records, sha256: done.sha256 }, gaps: done.gaps };
 }
 
 interface RemoveOptions {
@@ -149,7 +151,8 @@ function createAdapter(
     recordsPerStep: RECORDS_PER_REQUEST,
     async read(cursor) {
       const page = await listRecords(client, source.store, { cursor, snapshot });
-      return { lines: page.records.map(toLine), next: page.cursor };
+      const gap = page.isImporting && cursor === "" && { gap: UNFINISHED_IMPORT };
+      return { lines: page.records.map(toLine), next: page.cursor, ...gap };
     },
     parse: (json) => IdempotencyRecord.safeParse(json).data ?? "the line is not a valid record",
     async write(lines) {

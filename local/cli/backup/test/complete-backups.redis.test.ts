@@ -115,7 +115,8 @@ describe("a restore", () => {
       expect(await checksum()).toBe(before);
     };
     for (const name of ["a", "b"]) await records.set(name, 1);
-    const backup = await exported(selection);
+    const store = pattern === "bloom-sstable" ? "notes" : undefined;
+    const backup = { ...(await exported(selection)), store };
     const total = readIndex(backup).files[0]?.records;
 
     for (const name of ["a", "b"]) await records.delete(name);
@@ -132,12 +133,13 @@ describe("a restore", () => {
     expect(await count()).toBe(total);
   });
 
-  /** A store of 600 balances, which has been backed up and then lost. */
+  /** A store of 600 balances, which has been backed up and then cleared, so that the import must name it. */
   async function loseBank(tenant: string) {
     const bank = clientOf(tenant).store("bank");
     const keys = Array.from({ length: 600 }, (_, at) => `${1_000 + at}`);
     await bank.batch(keys.map((key) => ({ put: { key, value: 50 } })));
-    const backup = await exported({ tenants: [tenant], patterns: ["bloom-sstable"] });
+    const saved = await exported({ tenants: [tenant], patterns: ["bloom-sstable"] });
+    const backup = { ...saved, store: "bank" };
     await bank.clear();
     const interrupt = async () => {
       const stop = new AbortController();
@@ -157,12 +159,12 @@ describe("a restore", () => {
     expect(existsSync(`${backup.file}.restoring`)).toBe(false);
   });
 
-  it("does not continue if that would revive a key", async () => {
+  it("continues without reviving a key that was deleted meanwhile", async () => {
     const { bank, backup, interrupt } = await loseBank("revoked");
     await interrupt();
     await bank.delete("1000");
-    await expect(importAll(backup)).rejects.toThrow("Skipped bloom-sstable, store bank");
-    expect(await bank.get("1000")).toBeNull();
+    await importAll(backup);
+    expect(await bank.getMany(["1000", "1599"])).toEqual([null, 50]);
   });
 
   it("neither revives nor names the keys that change while it continues", async () => {
@@ -210,20 +212,20 @@ describe("a restore", () => {
   it.for(["during", "between"])("fails if a write %s its runs keeps a key out", async (when) => {
     const { bank, backup, interrupt } = await loseBank(when);
     if (when === "between") await interrupt();
-    const pay: BeforeRequest = (_, method) => method === "POST" && bank.set("1599", 1);
+    const pay: BeforeRequest = ({ pathname }) => pathname.endsWith("/batch") && bank.set("1599", 1);
     const paying = { ...backup, clientOf: (tenant?: string) => clientOf(tenant, pay) };
     await expect(importAll(paying)).rejects.toThrow(/1 record has a live value .*: "1599"\./);
     expect(await bank.getMany(["1598", "1599"])).toEqual([50, 1]);
   });
 
-  it("names the keys whose other value a merge has kept", async () => {
+  it("names the keys whose newer value a merge has kept", async () => {
     const { bank, backup, keys } = await loseBank("merged");
     const lines: string[] = [];
     const merge = () => importAll({ ...backup, isMerging: true, log: (line) => lines.push(line) });
     await bank.set("1000", 50);
     await bank.set("1001", 1);
     await merge();
-    expect(lines.at(-1)).toMatch(/store bank.*differs from the backup: "1001"\.$/);
+    expect(lines.at(-1)).toMatch(/store bank.*differs from it: "1000", "1001"\.$/);
     await bank.batch(keys.slice(0, 30).map((key) => ({ put: { key, value: 1 } })));
     await merge();
     const file = /30 records .* are in (.*)\.$/.exec(`${lines.at(-1)}`)?.[1] ?? "";

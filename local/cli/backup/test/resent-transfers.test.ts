@@ -94,6 +94,7 @@ function openBank(tenant = `t${crypto.randomUUID().slice(0, 8)}`, url = urls.ori
 
 type Bank = ReturnType<typeof openBank>;
 
+const importByName = (options: BackupOptions) => importAll({ ...options, store: "bank" });
 const replace = (options: BackupOptions) => replaceStores(options, async () => true);
 
 async function backUp(bank: Bank, before?: BeforeRequest): Promise<string> {
@@ -104,7 +105,7 @@ async function backUp(bank: Bank, before?: BeforeRequest): Promise<string> {
 
 const DISASTERS = {
   lost: { strike: async (bank: Bank) => bank.lose(), restore: importAll },
-  cleared: { strike: (bank: Bank) => bank.db.clear().then(() => bank), restore: importAll },
+  cleared: { strike: (bank: Bank) => bank.db.clear().then(() => bank), restore: importByName },
   "rolled back": { strike: async (bank: Bank) => bank, restore: replace },
 };
 
@@ -181,7 +182,7 @@ it("skips a cleared store that gets a write before its undone transfers are forg
   await bank.db.clear();
   const write: BeforeRequest = (request) =>
     request === "GET idempotency-records" && bank.db.set("bob", 1);
-  await expect(importAll(bank.options(folder, write))).rejects.toThrow("Skipped bloom-sstable");
+  await expect(importByName(bank.options(folder, write))).rejects.toThrow("Skipped bloom-sstable");
   expect(await bank.balances()).toEqual([0, 1, 0, 0]);
 });
 
@@ -192,7 +193,7 @@ it("forgets no transfer of a store whose keys have merely expired", async () => 
   await bank.send([deposit("spent", 500, "bob")]);
   await bank.db.clear();
   vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 700_000, shouldAdvanceTime: true });
-  await importAll(bank.options(folder)).finally(() => vi.useRealTimers());
+  await importByName(bank.options(folder)).finally(() => vi.useRealTimers());
   await bank.send([deposit("spent", 500, "bob")]);
   expect(await bank.balances()).toEqual([0, 0, 0, 0]);
 });
