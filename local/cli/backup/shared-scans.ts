@@ -12,7 +12,7 @@ import { NODE_BASED_PATTERNS } from "./restore-notices.ts";
 import { type PatternScan, scanPattern } from "./scan-pattern.ts";
 
 /** A restore lists a tenant that has more than this many records, and more than this share of its pattern's. */
-const LARGE_TENANT = { records: 100, share: 1 / 50 };
+const LARGE_TENANT = { records: 100, share: 1 / 10 };
 
 export const isScannedPattern = (pattern: ExportablePattern): boolean =>
   pattern === "leaderboard" || NODE_BASED_PATTERNS.some((one) => one === pattern);
