@@ -13,7 +13,7 @@
  * 5. Nobody needs to call the store afterwards. It is registered and has an alarm beforehand.
  *
  * Everything else in the database goes back together with the keys: timers, unsent messages, idempotency records, fencing
- * tokens, and the markers of an import or a `destroy`. Ordinary calls never reach this module or its row.
+ * tokens, and the markers of an import or a `destroy`. Ordinary calls never reach this module or its rows.
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import type { Clock } from "../../../shared/kernel/time.ts";
@@ -21,6 +21,8 @@ import { setAlarm } from "../../set-alarm.ts";
 import { findBookmarks, type NoHistory, type RewindTarget, sign, verify } from "./history.ts";
 
 const PLAN_KEY = "rewind";
+/** When a rewind last moved the store. That changes its keys, but makes its last write look older. */
+const REWOUND_AT_KEY = "rewound-at";
 /** How many plans a store remembers. It cannot tell what became of older ones. */
 const PLANS_MAX = 100;
 /** This alarm wakes the rewound store, whose own alarm the platform's scheduler does not know yet. */
@@ -59,6 +61,7 @@ export type PlanResult =
       readonly plan: string | null;
       readonly undo: string;
       readonly sequence: number | null;
+      readonly rewoundAt: number | null;
     }
   | { readonly kind: "has_bucket" | "destroyed" }
   | NoHistory;
@@ -84,7 +87,8 @@ export async function planRewind(
   const bookmarks = await findBookmarks(ctx, to, clock());
   if (deps.destroyedAtMs() !== undefined) return { kind: "destroyed" };
   if (bookmarks.kind !== "found") return bookmarks;
-  const result = { kind: "planned", undo: sign(ctx, bookmarks.now), sequence } as const;
+  const rewoundAt = ctx.storage.kv.get<number>(REWOUND_AT_KEY) ?? null;
+  const result = { kind: "planned", undo: sign(ctx, bookmarks.now), sequence, rewoundAt } as const;
   if (dryRun) return { ...result, plan: null };
   const earlier = ctx.storage.kv.get<SavedPlan>(PLAN_KEY)?.ids ?? [];
   const id = Math.max(clock(), (earlier.at(-1) ?? 0) + 1);
@@ -118,6 +122,8 @@ export async function applyRewind(
   const { ctx, clock } = deps;
   const { storage } = ctx;
   const before = getPlanState(deps, plan);
+  // Nothing is stored in an empty object, which may be a destroyed store.
+  if (before.kind === "rewound" && before.sequence !== 0) storage.kv.put(REWOUND_AT_KEY, clock());
   if (before.kind !== "pending") return before;
   if (deps.hasBucket) return { kind: "has_bucket" };
   // A store that comes back from before a `destroy` believes that it is still registered.

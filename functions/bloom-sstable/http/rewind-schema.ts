@@ -35,6 +35,10 @@ export const PLAN_REWIND = {
         plan: z.string().nullable().meta({ description: "Null after a dry run" }),
         undo: z.string().meta({ description: "The bookmark of the present state" }),
         version: LastVersion,
+        rewoundAt: z
+          .int()
+          .nullable()
+          .meta({ description: "When the store was last rewound, in Unix milliseconds" }),
       }),
     },
   },

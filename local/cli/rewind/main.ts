@@ -42,7 +42,7 @@ const { options, operands } = readCommandLine({
   more: `It needs Cloudflare's runtime, a Worker without SSTABLES, and a key with the scopes operator and read.
 
 A time is approximate: a store can land a minute or more earlier, so its last write is printed.
-A mark and an undo are exact. To try another time, undo the rewind first.
+A mark and an undo are exact.
 
 Each store is exported before it moves, and is left alone if it has had a write since. After an
 interruption, run the same command in the same directory: it skips the stores that it has rewound.`,

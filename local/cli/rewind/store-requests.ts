@@ -64,13 +64,14 @@ export async function planRewind(
   { clientOf }: BackupOptions,
   { tenant, store }: StoreName,
   body: { readonly to: number | string | null; readonly dryRun: boolean },
-): Promise<Bookmark> {
+): Promise<Bookmark & { readonly rewoundAt: number | null }> {
   const { data, error } = await clientOf(tenant).request(
     "POST /bloom-sstable/stores/{store}/rewinds",
     { path: { store }, body },
   );
   if (data === undefined) throw new ServiceFailed(error);
-  return { tenant, store, bookmark: data.undo, version: data.version ?? "0", plan: data.plan };
+  const { undo: bookmark, version, plan, rewoundAt } = data;
+  return { tenant, store, bookmark, version: version ?? "0", plan, rewoundAt };
 }
 
 export async function getPlanState({ clientOf }: BackupOptions, { tenant, store, plan }: Bookmark) {

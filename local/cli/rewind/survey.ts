@@ -106,10 +106,10 @@ async function surveyStore(
     goal.kind === "time"
       ? { to: goal.atMs, version: sequenceAt(goal.atMs + 1, 0) - 1 }
       : { to: saved?.bookmark ?? "", version: Number(saved?.version) };
-  // An old last write does not prove that a named store is unchanged, because another rewind may have put it there.
+  // A named store is never skipped, so that a misspelled name fails.
   if (goal.kind === "time" && backup.store === undefined) {
     const now = await planRewind(backup, store, { to: null, dryRun: true });
-    if (Number(now.version) <= version) return "unchanged";
+    if (Number(now.version) <= version && (now.rewoundAt ?? 0) <= goal.atMs) return "unchanged";
   }
   const current = await planRewind(backup, store, { to, dryRun: true });
   if (current.version === saved?.version) return "unchanged";

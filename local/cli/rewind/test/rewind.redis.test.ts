@@ -128,6 +128,23 @@ describe("rewind refuses, and changes nothing", () => {
   });
 });
 
+it("rewind --all moves a store forward after a rewind that went too far", async ({
+  app,
+  expect,
+}) => {
+  const { store, time: tooEarly } = await breakStore(app);
+  await store.set("state", "better");
+  const time = await checkpoint(app, "main/orders");
+  await store.set("state", "bad");
+  for (const [to, value] of [
+    [tooEarly, "good"],
+    [time, "better"],
+  ]) {
+    expect((await rewind(app, `--all --to ${to}`)).text).toContain("Rewound 1 of 1 store.");
+    expect(await store.get("state")).toBe(value);
+  }
+});
+
 describe("a plan", () => {
   it("is applied once, and its result survives later plans", async ({ app, expect }) => {
     const { store, bookmark } = await breakStore(app);
