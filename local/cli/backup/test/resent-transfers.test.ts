@@ -186,6 +186,18 @@ it("skips a cleared store that gets a write before its undone transfers are forg
   expect(await bank.balances()).toEqual([0, 1, 0, 0]);
 });
 
+it("exports a store again if it is destroyed between its keys and their records", async () => {
+  const bank = openBank();
+  await bank.send([deposit("erased", 500)]);
+  let destroyed: Promise<unknown> | undefined;
+  const folder = await backUp(bank, (request) => {
+    if (request === "GET idempotency-records") destroyed ??= bank.db.destroy();
+    return destroyed;
+  });
+  const { files } = JSON.parse(readFileSync(join(folder, "backup.json"), "utf8"));
+  expect(files).toMatchObject([{ records: 0, idempotency: { records: 0 } }]);
+});
+
 it("forgets no transfer of a store whose keys have merely expired", async () => {
   const bank = openBank("expired");
   await bank.db.set("ann", 1, { ttlMs: 600_000 });
