@@ -178,7 +178,12 @@ export class TimerRows {
   }
 
   /** Lists a topic's timers that are due at `atMs`, earliest first. `isUnsent` lists those that have yet to be sent. */
-  due(topic: string, atMs: number, limit: number, { isUnsent = false } = {}): readonly TimerRow[] {
+  due(
+    topic: string,
+    atMs: number,
+    limit: number,
+    { isUnsent = false }: { readonly isUnsent?: boolean } = {},
+  ): readonly TimerRow[] {
     const filter = isUnsent ? "AND sends = 0 AND until_ms > at_ms" : "";
     const clause = `WHERE topic = ? AND next_ms <= ? ${filter} ORDER BY next_ms LIMIT ?`;
     return this.#select(clause, blobOfKey(topic), atMs, limit);
