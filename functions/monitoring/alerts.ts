@@ -35,7 +35,7 @@ const CONFIRM_AFTER_MS = 30_000;
 
 const CAUSE_DETAILS: Readonly<Record<string, string>> = {
   outbox_stalled:
-    "Messages of a store's batches have waited five minutes for their topic. They are not lost. The Worker's log names the store, and the store's stats say why.",
+    "Messages of a store's batches have waited five minutes for their topic, or an unfinished import holds its timers. They are not lost. The Worker's log names the store, and the store's stats say why.",
   usage_error:
     "The library throws for a mistake in the app's code or configuration. Search the Worker's log for usage_error.",
 };
