@@ -1,7 +1,8 @@
-/** @module A store whose messages wait for a full topic, in a real browser. */
+/** @module A store's timers, and its messages that wait for a full topic, in a real browser. */
 import { expect, it } from "vitest";
 import { useTestStores } from "../../../local/testing/stores/use-test-stores.ts";
 import { useAppConsole } from "./app-console.ts";
+import { command, confirm, dismissErrorDialog, press } from "./data-steps.ts";
 import { violations } from "./in-browser.ts";
 
 const APP = `
@@ -49,4 +50,36 @@ it("shows what waits in a store, since when and why", { tags: "browser" }, async
   await kv.topic("new orders").destroy();
   await table.waitFor({ state: "detached" });
   await page.getByRole("link", { name: "shop", exact: true }).waitFor();
+});
+
+it("shows timers, keeps one in an edit, and sends one now", { tags: "browser" }, async () => {
+  const kv = client();
+  const [store, topic] = [kv.store("trials"), kv.topic("trial ends")];
+  await topic.group("mail", { from: "earliest" }).deadLetters();
+  const timer = { topic: "trial ends", at: Date.now() + 3_600_000 };
+  await store.set("ann", 1, { timer });
+  const page = await open("admin");
+  await page.evaluate('location.hash = "#/bloom-sstable/data/trials"');
+  await page.getByRole("region", { name: "Timers" }).getByRole("link", { name: "ann" }).click();
+  await page.getByText("to trial ends, due on").waitFor();
+  await command(page, "Edit", { Value: "2" });
+  await page.getByText("ann is saved.").waitFor();
+  expect(await store.entry("ann")).toMatchObject({ value: 2, timer });
+
+  await page.locator("pre", { hasText: "2" }).waitFor();
+  await press(page, "Send the timer now");
+  const at = timer.at + 1_000;
+  await store.set("ann", 3, { timer: { ...timer, at } });
+  await confirm(page);
+  await dismissErrorDialog(page, "Someone else has changed or deleted this timer");
+  await page.locator("pre", { hasText: "3" }).waitFor();
+  for (let sends = 1; sends <= 4; sends++) {
+    await command(page, "Send the timer now");
+    await page.getByRole("cell", { name: `${sends}`, exact: true }).waitFor();
+  }
+  await page.getByRole("link", { name: "trials 1 repeating timer" }).waitFor();
+  await expect
+    .poll(async () => (await topic.retained()).messages.map(({ payload }) => payload))
+    .toEqual(Array(4).fill({ store: "trials", key: "ann", at }));
+  expect(await violations(page)).toEqual([]);
 });

@@ -8,7 +8,7 @@ import type { AnswerOf } from "../../../../shared/client/index.ts";
 import { formatCount } from "../../../../shared/kernel/format-count.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Action } from "../../view/action-button.tsx";
-import { Browser, type ListEntry, type Query } from "../../view/data/browser.tsx";
+import { Browser, type Query } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { displayName } from "../../view/data/display-name.ts";
@@ -17,7 +17,7 @@ import { Facts, Fold, Table } from "../../view/data/layout-parts.tsx";
 import { formatSize } from "../../view/format.ts";
 import { isAllowed } from "../../view/key-scopes.ts";
 import { unwrap } from "../../view/unwrap.ts";
-import { Outbox } from "./outbox.tsx";
+import { loadListEntry, PendingWork } from "./pending-work.tsx";
 
 const STORE = "/bloom-sstable/stores/{store}";
 
@@ -32,21 +32,16 @@ const LOW_MEMORY_FRACTION = 0.8;
 const CORRUPT_BLOCKS_MAX = 500;
 
 export function Data({ kv }: DataProps) {
-  /** A store whose statistics fail is still listed, and shows the error when it is opened. */
-  const loadEntry = async ({ store }: { readonly store: string }): Promise<ListEntry> => {
-    const { data } = await kv.request(`GET ${STORE}/stats`, { path: { store } });
-    if (data === undefined) return { name: store, note: "state unknown", isBad: true };
-    const unsent = data.outbox.reduce((sum, { messages }) => sum + messages, 0);
-    const note = unsent > 0 ? formatCount(unsent, "unsent message") : undefined;
-    return { name: store, note, isBad: data.outbox.some(({ error }) => error !== null) };
-  };
   const load = async (query: Query) => {
     const { data, error } = await kv.request("GET /bloom-sstable/stores", {
       query: { ...query, limit: 20 },
     });
     return {
       error,
-      data: data && { ...data, entries: await Promise.all(data.stores.map(loadEntry)) },
+      data: data && {
+        ...data,
+        entries: await Promise.all(data.stores.map(({ store }) => loadListEntry({ kv, store }))),
+      },
     };
   };
   return (
@@ -60,7 +55,7 @@ export function Data({ kv }: DataProps) {
     >
       {(store) => (
         <>
-          <Outbox kv={kv} store={store} />
+          <PendingWork kv={kv} store={store} />
           <Keys
             kv={kv}
             of={STORE}

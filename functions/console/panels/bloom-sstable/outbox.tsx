@@ -1,13 +1,15 @@
-/** @module The messages that a store's batches have committed, and that are not in their topics yet. */
+/** @module The messages that a store's batches and timers have committed, and that are not in their topics yet. */
 
-import { useRef } from "preact/hooks";
-import type { DataProps } from "../../app/panels.ts";
-import { Loaded, refresh } from "../../view/data/data-loader.tsx";
 import { displayName } from "../../view/data/display-name.ts";
 import { formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { formatDuration } from "../../view/format.ts";
 
-const POLL_MS = 5_000;
+interface OutboxRow {
+  readonly topic: string;
+  readonly messages: number;
+  readonly oldestMs: number;
+  readonly error: string | null;
+}
 
 const REASONS: Readonly<Record<string, string>> = {
   backlog_full: "The topic is full. Let its consumers catch up, or raise its maxLength.",
@@ -21,48 +23,27 @@ const REASONS: Readonly<Record<string, string>> = {
   too_many_topics: "The tenant has too many topics. Delete one.",
 };
 
-/** Shows nothing while no message waits. The store's other sections report why its statistics cannot be loaded. */
-export function Outbox({ kv, store }: Pick<DataProps, "kv"> & { readonly store: string }) {
-  const wasEmpty = useRef<boolean | null>(null);
-  const load = async () => {
-    const { data } = await kv.request("GET /bloom-sstable/stores/{store}/stats", {
-      path: { store },
-    });
-    if (data !== undefined) {
-      const isEmpty = data.outbox.length === 0;
-      // The list of stores marks those with unsent messages.
-      if (wasEmpty.current === !isEmpty) refresh();
-      wasEmpty.current = isEmpty;
-    }
-    const nowMs = Date.now();
-    return { data: (data?.outbox ?? []).map((row) => ({ ...row, sinceMs: nowMs - row.oldestMs })) };
-  };
+export function Outbox({ rows }: { readonly rows: readonly OutboxRow[] }) {
   return (
-    <Loaded load={load} isQuiet pollDelayMs={() => POLL_MS}>
-      {(rows) =>
-        rows.length > 0 && (
-          <>
-            <p class={rows.some(({ error }) => error !== null) ? "problem" : "soft"}>
-              Messages of this store's batches are waiting to be sent. The store retries until their
-              topics accept them.
-            </p>
-            <Table
-              title="Unsent messages"
-              rows={rows}
-              columns={{
-                Topic: ({ topic }) => displayName(topic),
-                Messages: ({ messages }) => messages,
-                "Waiting since": ({ sinceMs, oldestMs }) =>
-                  `${formatTime(sinceMs)} (${formatDuration(oldestMs)})`,
-                Reason: ({ error }) =>
-                  error === null
-                    ? "No attempt has failed."
-                    : `${error}: ${REASONS[error] ?? "See the Worker's log."}`,
-              }}
-            />
-          </>
-        )
-      }
-    </Loaded>
+    <>
+      <p class={rows.some(({ error }) => error !== null) ? "problem" : "soft"}>
+        Messages of this store are waiting to be sent. The store retries until their topics accept
+        them.
+      </p>
+      <Table
+        title="Unsent messages"
+        rows={rows}
+        columns={{
+          Topic: ({ topic }) => displayName(topic),
+          Messages: ({ messages }) => messages,
+          "Waiting since": ({ oldestMs }) =>
+            `${formatTime(Date.now() - oldestMs)} (${formatDuration(oldestMs)})`,
+          Reason: ({ error }) =>
+            error === null
+              ? "No attempt has failed."
+              : `${error}: ${REASONS[error] ?? "See the Worker's log."}`,
+        }}
+      />
+    </>
   );
 }

@@ -1,7 +1,7 @@
 /**
  * @module
  * The browser of keys, for the four patterns that have them. Edit and Delete apply only to the version that is shown, and Edit
- * retains the content type and the expiry.
+ * retains the content type, the expiry and the timer.
  */
 
 import { useSignal } from "@preact/signals";
@@ -14,6 +14,7 @@ import { Command } from "./command-button.tsx";
 import { throwOnConflict } from "./conflicts.ts";
 import { Loaded, type LoadResult } from "./data-loader.tsx";
 import { formatBytesPreview, formatPreview, isJson } from "./format-value.ts";
+import { SendTimer } from "./key-timer.tsx";
 import { toValue, ValueEditor } from "./value-editor.tsx";
 
 export interface KeysProps {
@@ -143,7 +144,11 @@ function Key(props: KeysProps & { readonly name: string }) {
             })
           }
           remove={(headers) => kv.request(`DELETE ${of}/keys/{key}`, { path, headers })}
-        />
+        >
+          {value.timer && (
+            <SendTimer kv={kv} label="Send the timer now" path={path} timer={value.timer} />
+          )}
+        </ValueEditor>
       )}
     </Loaded>
   );

@@ -2,6 +2,7 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import type { Scope } from "../../../../shared/config/scopes-and-tenants.ts";
+import { formatDuration } from "../format.ts";
 import { isAllowed } from "../key-scopes.ts";
 
 /** A definition list. Entries whose value is undefined or false are omitted. */
@@ -102,4 +103,16 @@ export function Fold(props: FoldProps) {
 /** Formats a timestamp in the user's locale and time zone. */
 export function formatTime(atMs: number): string {
   return new Date(atMs).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium" });
+}
+
+/** A time, and how far ahead or ago it is. */
+export function Time({ atMs }: { readonly atMs: number }) {
+  const aheadMs = atMs - Date.now();
+  const duration = formatDuration(Math.abs(aheadMs));
+  return (
+    <>
+      <time dateTime={new Date(atMs).toISOString()}>{formatTime(atMs)}</time>
+      <small>{aheadMs > 0 ? `in ${duration}` : `${duration} ago`}</small>
+    </>
+  );
 }

@@ -7,7 +7,9 @@ import { Command } from "./command-button.tsx";
 import type { Field } from "./command-form.tsx";
 import { describeConflict, throwOnConflict } from "./conflicts.ts";
 import type { LoadResult } from "./data-loader.tsx";
+import { displayName } from "./display-name.ts";
 import { formatValue, JSON_TOKEN, restoreOriginalFormat } from "./format-value.ts";
+import { type KeyTimer, parseTimer } from "./key-timer.tsx";
 import { attachMetadata, splitMetadata } from "./kv-metadata.ts";
 import { Facts, formatTime } from "./layout-parts.tsx";
 
@@ -17,10 +19,12 @@ export interface Value {
   readonly version: string;
   /** The expiry time, by `performance.now()`. */
   readonly expiresAtMs: number | undefined;
+  readonly timer: KeyTimer | undefined;
 }
 
 /** Builds a value from a response that has just arrived. */
-export function toValue(bytes: Uint8Array, { headers }: Response): Value {
+export function toValue(bytes: Uint8Array, response: Response): Value {
+  const { headers } = response;
   const leftMs = headers.get("Kv-Expires-In-Ms");
   return {
     bytes,
@@ -28,6 +32,7 @@ export function toValue(bytes: Uint8Array, { headers }: Response): Value {
     // A proxy that compresses the response puts `W/` before the quotes.
     version: headers.get("ETag")?.split('"')[1] ?? "",
     expiresAtMs: leftMs === null ? undefined : performance.now() + Number(leftMs),
+    timer: parseTimer(response),
   };
 }
 
@@ -51,7 +56,7 @@ const DISPLAY_LENGTH_MAX = 20_000;
 const CONFLICT_MESSAGE = describeConflict("this value");
 
 export function ValueEditor({ name, value, placement, put, remove, children }: ValueEditorProps) {
-  const { type, version, expiresAtMs } = value;
+  const { type, version, expiresAtMs, timer } = value;
   const { bytes, metadata, isDamaged } = splitMetadata(value.bytes, type);
   const { kind, text } = formatValue(bytes, type);
   const condition = { "If-Match": `"${version}"` };
@@ -60,6 +65,9 @@ export function ValueEditor({ name, value, placement, put, remove, children }: V
       ? {}
       : { ttlMs: Math.max(1, Math.round(expiresAtMs - performance.now())) };
   const { ttlMs } = remainingTtl();
+  const kept = ["content type", ttlMs && "expiry", timer && "timer"].filter(
+    (one) => typeof one === "string",
+  );
   const visibleText = text.slice(0, DISPLAY_LENGTH_MAX);
   const fields: Record<string, Field> = {
     text: { label: "Value", value: text, kind: "lines", isOptional: true },
@@ -97,7 +105,7 @@ export function ValueEditor({ name, value, placement, put, remove, children }: V
         {kind !== "bytes" && (
           <Command
             label="Edit"
-            description={`Replaces the value of ${name}, and keeps its content type${ttlMs === undefined ? "" : " and expiry"}.`}
+            description={`Replaces the value of ${name}, and keeps its ${new Intl.ListFormat("en").format(kept)}.`}
             fields={fields}
             button="Save"
             run={save}
@@ -108,7 +116,7 @@ export function ValueEditor({ name, value, placement, put, remove, children }: V
         <Command
           label="Delete"
           isHarmful
-          description={`${name} will be deleted. This cannot be undone.`}
+          description={`${name} will be deleted${timer ? ", and its timer canceled" : ""}. This cannot be undone.`}
           run={() => throwOnConflict(CONFLICT_MESSAGE, remove(condition))}
           done={`${name} is deleted.`}
           closes
@@ -121,6 +129,7 @@ export function ValueEditor({ name, value, placement, put, remove, children }: V
             ttlMs === undefined
               ? "never"
               : `in ${formatDuration(ttlMs)}: ${formatTime(Date.now() + ttlMs)}`,
+          Timer: timer && `to ${displayName(timer.topic)}, due on ${formatTime(timer.at)}`,
           Type: type,
           Version: version,
           Lives: placement,
