@@ -60,6 +60,8 @@ it("shows timers, keeps one in an edit, and sends one now", { tags: "browser" },
   await store.set("ann", 1, { timer });
   const page = await open("admin");
   await page.evaluate('location.hash = "#/bloom-sstable/data/trials"');
+  await page.getByText("1 timer, the next for ann on").waitFor();
+  await page.getByText("The next timer, and").click();
   await page.getByRole("region", { name: "Timers" }).getByRole("link", { name: "ann" }).click();
   await page.getByText("to trial ends, due on").waitFor();
   await command(page, "Edit", { Value: "2" });

@@ -5,7 +5,7 @@ import { linkTo } from "../../app/hash-route.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { displayName } from "../../view/data/display-name.ts";
 import { SendTimer } from "../../view/data/key-timer.tsx";
-import { Facts, Table, Time } from "../../view/data/layout-parts.tsx";
+import { Facts, Fold, formatTime, Table, Time } from "../../view/data/layout-parts.tsx";
 import { formatDuration } from "../../view/format.ts";
 
 type Stats = NonNullable<AnswerOf<"GET /bloom-sstable/stores/{store}/stats">["data"]>;
@@ -35,7 +35,7 @@ export function Timers({ kv, store, timers }: TimersProps) {
       )}
       <Facts
         of={{
-          Timers: `${formatTimerCount(count, "timer")}. The table shows the next one, and those that were sent most often.`,
+          Scheduled: `${formatTimerCount(count, "timer")}${next === null ? "" : `, the next for ${next.key} on ${formatTime(next.sendAt)}`}.`,
           Overdue: overdue > 0 && (
             <b class="bad">
               {formatTimerCount(overdue, "timer")}, the oldest by {formatDuration(overdueMs)}.
@@ -49,21 +49,23 @@ export function Timers({ kv, store, timers }: TimersProps) {
           ),
         }}
       />
-      <Table
-        title="Timers"
-        rows={rows}
-        keyOf={({ key }) => key}
-        columns={{
-          Key: ({ key }) => <a href={linkTo("bloom-sstable", "data", store, key)}>{key}</a>,
-          Topic: ({ topic }) => displayName(topic),
-          Due: ({ at }) => <Time atMs={at} />,
-          "Times sent": ({ sends }) => sends,
-          "Next send": ({ sendAt }) => <Time atMs={sendAt} />,
-        }}
-        actions={({ key, ...timer }) => (
-          <SendTimer kv={kv} label="Send now" path={{ store, key }} timer={timer} />
-        )}
-      />
+      <Fold title="The next timer, and those that were sent most often">
+        <Table
+          title="Timers"
+          rows={rows}
+          keyOf={({ key }) => key}
+          columns={{
+            Key: ({ key }) => <a href={linkTo("bloom-sstable", "data", store, key)}>{key}</a>,
+            Topic: ({ topic }) => displayName(topic),
+            Due: ({ at }) => <Time atMs={at} />,
+            "Times sent": ({ sends }) => sends,
+            "Next send": ({ sendAt }) => <Time atMs={sendAt} />,
+          }}
+          actions={({ key, ...timer }) => (
+            <SendTimer kv={kv} label="Send now" path={{ store, key }} timer={timer} />
+          )}
+        />
+      </Fold>
     </>
   );
 }

@@ -38,7 +38,7 @@ export function SendTimer({ kv, label, path, timer: { topic, at } }: SendTimerPr
     <Command
       label={label}
       scope="admin"
-      description={`The timer of ${key} is sent to ${displayName(topic)} now, and its handler runs as if it were due. This cannot be undone.`}
+      description={`The timer of ${key} is sent to ${displayName(topic)} now, and its handler runs as if it were due. This cannot be undone. The timer stays set until its handler changes it, or deletes the key.`}
       run={send}
       done={({ sent, isHeld, unsent }) => {
         if (isHeld) return "Nothing was sent, because an import of this store has not finished.";
