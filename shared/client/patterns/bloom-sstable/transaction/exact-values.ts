@@ -53,5 +53,9 @@ function jsonWithLongIds(content: ReadEntry["content"]): string[] {
 
 /** Returns the value that `batch` encodes to this content. */
 export function toBatchValue({ body }: Content): unknown {
-  return typeof body === "string" ? parseExactly(body) : body;
+  if (typeof body !== "string") return body;
+  if (!LONG_NUMBER.test(body)) return JSON.parse(body);
+  const value = parseExactly(body);
+  if (JSON.stringify(value) === body) return value;
+  throw new TypeError(`${WRITER} would round a long ID, because this runtime lacks JSON.rawJSON.`);
 }
