@@ -16,7 +16,7 @@ import { writeAppBundle } from "./app-bundle.ts";
 import { BenchError } from "./compare-versions.ts";
 
 const APP = {
-  entry: "functions/bloom-sstable/test/comparison/transactions-app.ts",
+  entry: "functions/library/test/transactions/bench-app.ts",
   objects: {
     SSTABLE_STORE: "CountedStore",
     PLAIN_STORE: "PlainStore",
@@ -47,7 +47,7 @@ interface Task {
   readonly at?: number;
 }
 
-/** Runs a task of `transactions-app.ts`, and returns its figure. */
+/** Runs a task of `bench-app.ts`, and returns its figure. */
 type Run = (path: string, task: Task) => Promise<number>;
 
 /** Measures on a new stack, and returns a table. */

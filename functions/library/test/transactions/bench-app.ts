@@ -6,8 +6,8 @@
 import { DurableObject } from "cloudflare:workers";
 import { SstableStore } from "../../../../durable-objects/bloom-sstable/sstable-store.ts";
 import { BATCH_MAX } from "../../../http/request/message.ts";
-import { patterns } from "../../../library/index.ts";
 import { consumers } from "../../../line-streams/consumers/index.ts";
+import { patterns } from "../../index.ts";
 
 export const StreamMonitor = consumers({});
 
