@@ -53,6 +53,9 @@ function isPacked(path: string, files: readonly SourceFile[]): boolean {
 const INDEX = "docs/README.md";
 
 const INSTALL = { path: "docs/getting-started.md", heading: "install" };
+const SETUP = "docs/add-to-your-worker.md";
+/** Its Workers have whole configurations of their own. */
+const SEVERAL_WORKERS = "docs/guides/several-workers.md";
 /** Commands that download the package by its name, in any project, or in CI without a prompt. */
 const BY_NAME =
   /\b(?:(?:npm|pnpm|yarn|bun) (?:install|i|add|dlx)|npx (?:-y|--yes)|run: npx(?! --no))(?: -[\w-]+)* edge-kv-patterns(?![\w@-])|edge-kv-patterns(?:@latest|": "(?:[\d^~*]|latest))/;
@@ -163,7 +166,7 @@ const RULES: readonly Rule[] = [
     example: [{ path: "x.md", text: "npm install -D edge-kv-patterns" }],
   },
   {
-    name: "a page with `npx edge-kv-patterns` links to docs/getting-started.md#install",
+    name: "a page with `npx edge-kv-patterns` links to the installation or the setup",
     reason: "in a project without the package, npx downloads whatever has this name",
     broken: (files) =>
       files
@@ -171,11 +174,27 @@ const RULES: readonly Rule[] = [
         .filter(
           (page) =>
             !findLinks(page).some(
-              ({ path, heading }) => path === INSTALL.path && heading === INSTALL.heading,
+              ({ path, heading }) =>
+                path === SETUP || (path === INSTALL.path && heading === INSTALL.heading),
             ),
         )
         .map(({ path }) => path),
     example: [{ path: "x.md", text: "npx edge-kv-patterns start" }],
+  },
+  {
+    name: "a guide or recipe does not repeat the Worker's configuration",
+    reason: `setup is explained once: link to ${SETUP}, and name the patterns for \`init\``,
+    broken: perFile(
+      (path) => /^docs\/(?:guides|recipes)\//.test(path) && path !== SEVERAL_WORKERS,
+      matches(/"compatibility_date"/),
+    ),
+    example: [{ path: "docs/guides/x.md", text: '{ "compatibility_date": "2026-12-01" }' }],
+  },
+  {
+    name: 'a page has no "Next steps"',
+    reason: "link to a page where the reader needs it: the index lists the rest",
+    broken: perFile((path) => /^docs\/.*\.md$/.test(path), matches(/^#+ Next steps$/m)),
+    example: [{ path: "docs/x.md", text: "## Next steps" }],
   },
   {
     name: "a shell command has no comment",

@@ -1,10 +1,12 @@
 /**
- * Runs the first example of each guide under Wrangler, with the guide's own `wrangler.jsonc` and only the secrets that the
- * page names. `PAGES="a.md b.md"` tests only those.
+ * Runs the first example of each guide under Wrangler, with the configuration that the guide's `init` command gives an
+ * empty Worker. `PAGES="a.md b.md"` tests only those.
  */
+import { execFile } from "node:child_process";
 import { globSync, readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
-import { basename, dirname, join } from "node:path";
+import { basename, join } from "node:path";
+import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
 import { parse } from "jsonc-parser";
 import { afterAll, beforeAll, expect, inject, it, onTestFinished } from "vitest";
@@ -19,6 +21,8 @@ const SECRETS = [
   "DATABASE_URL",
   "SESSION_SECRETS",
 ] as const;
+/** A guide that adds only these patterns must run without any secret. */
+const WITHOUT_DATABASE = ["bloom-sstable", "distributed-lock", "rate-limiting"];
 /** Its Workers run together in a test of their own. */
 const SEVERAL_WORKERS = "docs/guides/several-workers.md";
 const GUIDES = globSync("docs/guides/*.md", { cwd: ROOT }).filter(
@@ -32,22 +36,43 @@ beforeAll(async () => {
 });
 afterAll(() => installed?.remove());
 
-it.for(GUIDES)("the first example of %s runs from that page alone", async (path) => {
+/** Creates an empty Worker, adds patterns to it with `init`, and returns its configuration. */
+async function initWorker(root: string, patterns: readonly string[]) {
+  const config = { name: "my-app", main: "src/index.ts", compatibility_date: "2026-12-01" };
+  await mkdir(join(root, "src"), { recursive: true });
+  await writeFile(join(root, "package.json"), '{ "name": "my-app", "type": "module" }');
+  await writeFile(join(root, "wrangler.jsonc"), JSON.stringify(config, null, 2));
+  await writeFile(
+    join(root, config.main),
+    'import { Hono } from "hono";\n\nconst app = new Hono();\n\nexport default app;\n',
+  );
+  const args = [join(ROOT, "local/cli/init/main.ts"), root, "--apply", "--with", patterns.join()];
+  await promisify(execFile)(process.execPath, args, { cwd: installed.folder });
+  return parse(readFileSync(join(root, "wrangler.jsonc"), "utf8"));
+}
+
+it.for(GUIDES)("the first example of %s runs after that page's `init`", async (path) => {
   const page = readFileSync(join(ROOT, path), "utf8");
-  const [, configText = "{}"] = /^```jsonc\n(.*?)^```$/ms.exec(page) ?? [];
-  const { main, exports = {} } = parse(configText);
+  const [setup = ""] = page.split(/^```ts$/m);
+  const patterns = /init --apply --with ([\w,-]+)/.exec(setup)?.[1]?.split(",");
+  const [, settings = "{}"] = /^```jsonc\n(.*?)^```$/ms.exec(setup) ?? [];
   const [example] = parseExamples(page);
-  expect.assert(example && main, "A guide starts with a wrangler.jsonc and a Worker");
+  expect.assert(example && patterns, "A guide starts with `init --apply --with` and a Worker");
   expect(example.given).toEqual([]);
   expect(example.visits).not.toEqual([]);
 
   const root = join(installed.folder, basename(path, ".md"));
-  const entry = join(root, main);
-  await mkdir(dirname(entry), { recursive: true });
-  await writeFile(join(root, "wrangler.jsonc"), configText);
-  await writeFile(join(dirname(entry), "example.ts"), example.code);
+  const config = await initWorker(root, patterns);
+  // The example replaces the entry, so only the classes that it exports stay declared.
+  const exported = example.code.match(/^export (?:\{[^}]*\}|const \w+)/gm)?.join() ?? "";
+  const exports = Object.fromEntries(
+    Object.entries(config.exports ?? {}).filter(([name]) => exported.includes(name)),
+  );
+  const vars = { ...config.vars, ...parse(settings).vars };
+  await writeFile(join(root, "wrangler.jsonc"), JSON.stringify({ ...config, exports, vars }));
+  await writeFile(join(root, "src/example.ts"), example.code);
   await writeFile(
-    entry,
+    join(root, config.main),
     `import { runner } from ${JSON.stringify(join(installed.folder, "worker.ts"))};
     import * as example from "./example.ts";
     export * from "./example.ts";
@@ -56,9 +81,9 @@ it.for(GUIDES)("the first example of %s runs from that page alone", async (path)
       exports: async () => console.log(...Object.keys(example)),
     });`,
   );
-  const named = SECRETS.filter((name) => page.includes(name));
+  const needed = patterns.every((id) => WITHOUT_DATABASE.includes(id)) ? [] : SECRETS;
   const secrets = {
-    ...Object.fromEntries(named.map((name) => [name, `${inject("workerBindings")[name]}`])),
+    ...Object.fromEntries(needed.map((name) => [name, `${inject("workerBindings")[name]}`])),
     INSTANCE: `guide-${crypto.randomUUID()}`,
   };
   const server = createTestHarness();
