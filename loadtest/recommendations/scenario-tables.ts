@@ -249,7 +249,7 @@ const hotKeyName = ({ pattern, method }: HotKeyResult): string =>
   method ? `${pattern} (${method})` : pattern;
 
 const hotKeyCells = (results: readonly HotKeyResult[]): Pick<TextTable, "columns" | "rows"> => ({
-  columns: ["Pattern", "Updates/s", "Longest wait", "Failed calls", "Conflicts", "Lost updates"],
+  columns: ["Pattern", "Updates/s", "Longest wait", "Failed calls", "Contention", "Lost updates"],
   rows: results.map((one) => [
     hotKeyName(one),
     withRange(one.perSecond, compact),
@@ -260,21 +260,26 @@ const hotKeyCells = (results: readonly HotKeyResult[]): Pick<TextTable, "columns
   ]),
 });
 
-function hotKeyTables({ scenarios: { hotKey } }: Results): TextTable[] {
+/** The name of the scenario in its chart, its table and the links to it. */
+export const hotKeyTitle = ({ scenarios }: Results): string =>
+  `Hot key, ${scenarios.hotKey[0]?.callers} callers`;
+
+function hotKeyTables(results: Results): TextTable[] {
+  const { hotKey } = results.scenarios;
   if (hotKey[0] === undefined) return [];
-  const { callers, isolates, delayMs } = hotKey[0];
+  const { isolates, delayMs } = hotKey[0];
   const all = hotKey.flatMap(withVariants);
   const sharing = all.filter(({ isSpread }) => !isSpread);
   return [
     {
       id: "hot-key",
-      title: `${callers} callers want one key`,
+      title: hotKeyTitle(results),
       ...hotKeyCells(sharing),
       notes: [
         `The callers run in ${isolates} isolates, ${delayMs} ms from the stores. Parentheses give ${intervalsText(all.map(({ perSecond }) => perSecond))}.`,
         ...groupByText(
           sharing,
-          (one) => `each caller ${one.operation}. Conflicts are ${one.conflictLabel}.`,
+          (one) => `each caller ${one.operation}. Contention counts ${one.conflictLabel}.`,
           hotKeyName,
         ),
       ],

@@ -13,6 +13,8 @@ export interface Job {
   readonly need: string;
   /** Every pattern that does the job, with its guarantees and requirements. */
   readonly patterns: readonly (readonly [PatternId, reason: string])[];
+  /** The scenario whose table supports the advice, if the figures of ordinary loads do not. */
+  readonly evidence?: "outage" | "hot-key";
   /** An alternative to the ten patterns: when to use it, and what it lacks. */
   readonly otherwise: string;
 }
@@ -91,6 +93,7 @@ export const JOBS: readonly Job[] = [
         `Writes wait up to a few seconds when a leader fails. Needs ${DATABASE_REQUIREMENT}. ${NOT_FOR_MONEY}`,
       ],
     ],
+    evidence: "outage",
     otherwise: describeAlternative("coordinator-ring", "one provider is enough, as for most apps"),
   },
   {
@@ -132,6 +135,7 @@ export const JOBS: readonly Job[] = [
         "Add databases without downtime. Losing one can lose its last writes, and blocks new ones until you promote its replica.",
       ],
     ],
+    evidence: "outage",
     otherwise: `A larger Redis database: Upstash has plans of up to ${REDIS_GB_MAX} GB. Postgres or R2, if most of the data is rarely read.`,
   },
   {
@@ -140,9 +144,10 @@ export const JOBS: readonly Job[] = [
     patterns: [
       [
         "bloom-sstable",
-        "Use kv.store().increment, which never conflicts. Its min option prevents overselling, and a batch transfers atomically. These figures are for mixed reads and writes; the hot-key scenario measures increments.",
+        "Use kv.store().increment, which never conflicts. Its min option prevents overselling, and a batch transfers atomically. The figures in this row are for mixed reads and writes, not for increments on a hot key.",
       ],
     ],
+    evidence: "hot-key",
     otherwise:
       "A conditional UPDATE in Postgres, if the data is already there. A retry can apply it twice.",
   },

@@ -23,10 +23,16 @@ const hotKey = syntheticScenarios(loads).hotKey.map((one) =>
 const results = { ...loads, scenarios: { outage: [], distance: [], hotKey } };
 
 describe("the report on the hot key", () => {
-  it("recommends increment, but charts only update, which all patterns have", ({ expect }) => {
+  it("recommends increment, and charts it beside update", ({ expect }) => {
     const advice = buildGuide(results).jobs.find(({ id }) => id === "counters");
     expect(advice?.reason).toContain("kv.store().increment");
-    expect(keyValueChart(results)?.alternative).toContain("bloom-sstable: 9.0–19/s.");
+    expect(keyValueChart(results)?.alternative).toContain(
+      "bloom-sstable: 9.0–19/s; … with increment: 300–400/s.",
+    );
+  });
+
+  it("does not say that increments conflict", ({ expect }) => {
+    expect(JSON.stringify(scenarioTables(results))).not.toMatch(/conflict/i);
   });
 
   it("has a table for each way of placing the callers", ({ expect }) => {

@@ -1,6 +1,9 @@
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import axe from "axe-core";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, describe, it } from "vitest";
+import { ROOT } from "../../local/command-support/install-location.ts";
 import { launchBrowser } from "../../local/testing/processes/browser.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { buildReport } from "./page.ts";
@@ -26,6 +29,17 @@ describe("the report in a browser", { tags: "browser" }, () => {
       await page.close();
     },
   );
+
+  it("links advice to its evidence, under the name that the chart uses", async ({ expect }) => {
+    const page = await browser.newPage();
+    await page.goto(pathToFileURL(join(ROOT, "loadtest/results/example/report.html")).href);
+    expect(await page.locator("#first").textContent()).toContain("Hot key, 16 callers: updates/s");
+    const row = page.getByRole("row", { name: /^bloom-sstable \(increment\)/ });
+    expect(await row.first().isVisible()).toBe(false);
+    await page.getByRole("link", { name: "Hot key, 16 callers" }).click();
+    await row.first().waitFor();
+    await page.close();
+  });
 
   it.for(["light", "dark"] as const)(
     "is accessible in %s colours",

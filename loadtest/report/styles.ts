@@ -78,6 +78,7 @@ const TEXT = [
   "a{color:var(--main)}a.panel{font-size:13px;font-weight:400;margin-left:4px;white-space:nowrap}",
   ".good{color:var(--good)}.bad{color:var(--bad)}",
   "summary{cursor:pointer;font-weight:600;padding:10px 0}",
+  "details>[id]{scroll-margin-top:3rem}",
   "details{border-top:1px solid var(--grid)}",
 ];
 

@@ -117,7 +117,7 @@ describe("the installed package", () => {
     expect((await fetch(`${running?.url}/console/main.js`)).status).toBe(200);
     const textAt = async (path: string) => (await fetch(`${running?.faults.url}${path}`)).text();
     expect(await textAt("/report")).toMatch(/This is an example.*edge-kv-patterns lab/);
-    expect(await textAt("/functions/leaderboard/README.md")).toMatch(/^# Leaderboard/);
+    expect(await textAt("/report")).toContain("/console/lessons/leaderboard");
     const recorded = readFileSync(join(data, "processes.json"), "utf8");
     const pids = (JSON.parse(recorded) as { pid: number }[]).map(({ pid }) => pid);
 

@@ -1,6 +1,6 @@
 /** @module The charts of the scenarios: one that compares the key-value patterns, and the calls during each fault. */
 import type { PatternId } from "../../../shared/patterns.ts";
-import { callPriceText, FAULT_TEXTS } from "../../recommendations/scenario-tables.ts";
+import { callPriceText, FAULT_TEXTS, hotKeyTitle } from "../../recommendations/scenario-tables.ts";
 import { KEY_VALUE_PATTERNS } from "../../recommendations/use-cases.ts";
 import { type HotKeyResult, withVariants } from "../../scenarios/hot-key/results.ts";
 import { roughRateText, roughTimeText, timeText } from "../../statistics/format.ts";
@@ -44,15 +44,20 @@ export function keyValueChart(results: Results): Chart | null {
     heading: string,
     hint: string,
     rowOf: (id: PatternId) => Omit<Row, "name"> | undefined,
-    legend?: Legend,
+    { legend, extraRows = [] }: { legend?: Legend | undefined; extraRows?: readonly Row[] } = {},
   ) => {
     const rows = ids.map((name) => ({ name, ...(rowOf(name) ?? { ends: [], label: "no run" }) }));
     return rows.filter(({ ends }) => ends.length > 0).length < 2
       ? []
-      : { heading, hint, ...rowsChart(rows, legend) };
+      : { heading, hint, ...rowsChart([...rows, ...extraRows], legend) };
   };
-  const updates = hotKey.flatMap(withVariants).filter(({ method }) => !method);
+  const hotPasses = hotKey.flatMap(withVariants);
+  const updates = hotPasses.filter(({ method }) => !method);
   const hasSpread = updates.some(({ isSpread }) => isSpread);
+  const increments = rateRangeRow(
+    hotPasses.filter(({ method }) => method === "increment"),
+    hasSpread,
+  );
   const down = results.scenarios.outage.find(({ fault }) => fault === "hang" || fault === "kill");
   const downFor = down ? ` for ${roughTimeText(down.faultEndMs - down.faultStartMs)}` : "";
   const parts = [
@@ -69,14 +74,18 @@ export function keyValueChart(results: Results): Chart | null {
       };
     }),
     part(
-      `One key, ${hotKey[0]?.callers} callers: updates/s`,
-      "Longer is better",
+      `${hotKeyTitle(results)}: updates/s`,
+      "With update, unless stated. Longer is better",
       (id) =>
         rateRangeRow(
           updates.filter(({ pattern }) => pattern === id),
           hasSpread,
         ),
-      hasSpread ? ISOLATES_LEGEND : undefined,
+      {
+        legend: hasSpread ? ISOLATES_LEGEND : undefined,
+        // Only bloom-sstable, which is in the row above, has this method.
+        extraRows: increments ? [{ name: "… with increment", ...increments }] : [],
+      },
     ),
     part(`Stores ${distance[0]?.delayMs} ms away: mean response time, in ms`, SHORTER, (id) => {
       const one = distance.find(({ pattern, isMachineBusy }) => pattern === id && !isMachineBusy);

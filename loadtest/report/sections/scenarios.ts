@@ -50,6 +50,7 @@ export function scenarioSections(
     expanded: tables.filter(isExpanded).map((one) => section(one.id, one.title, ...content(one))),
     collapsed: tables
       .filter((one) => !isExpanded(one))
-      .map((one) => details(one.title, ...content(one))),
+      // A browser expands a collapsed section when a link points at something inside it.
+      .map((one) => details(one.title, element("div", { id: one.id }, ...content(one)))),
   };
 }

@@ -14,7 +14,10 @@ import {
   trustText,
 } from "../../recommendations/headlines.ts";
 import { rankingTable } from "../../recommendations/ranking-table.ts";
+import { scenarioTables } from "../../recommendations/scenario-tables.ts";
+import { JOBS } from "../../recommendations/use-cases.ts";
 import type { Run } from "../../run-file/schema.ts";
+import type { Results } from "../../statistics/results.ts";
 import type { Trust } from "../../statistics/run-validity.ts";
 import type { Chart } from "../charts/draw.ts";
 import { element, join, type Markup } from "../markup.ts";
@@ -107,14 +110,23 @@ const insertRoundTripColumns = (
   distance: readonly string[],
 ): string[] => [time, ...distance, ...others];
 
+/** Links to the scenario that supports a job's advice, if the run has measured it. */
+function evidenceLink(jobId: string, results: Results): Markup | null {
+  const { evidence } = JOBS.find(({ id }) => id === jobId) ?? {};
+  const found = scenarioTables(results).find(({ id }) => id === evidence);
+  if (found === undefined) return null;
+  return element("small", {}, "Evidence: ", element("a", { href: `#${found.id}` }, found.title));
+}
+
 function jobsTable({ jobs, results, conclusions }: Guide): Markup {
   const names = insertRoundTripColumns(figureNames(conclusions), distanceNames(results));
   const columns = ["I need …", "Use", ...names.map(numericColumn), "Alternative"];
-  const rows = jobs.map(({ need, take, reason, figures, instead, otherwise }) => [
+  const rows = jobs.map(({ id, need, take, reason, figures, instead, otherwise }) => [
     need,
     join([
       take === null ? element("b", {}, "nothing") : patternLinks(take),
       element("small", {}, reason),
+      evidenceLink(id, results),
       ...instead.map(({ pattern, difference }) =>
         element(
           "small",

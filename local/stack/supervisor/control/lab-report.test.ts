@@ -25,7 +25,7 @@ describe("the report in the console", () => {
     expect(await latestReport(dir)).toBe("a");
   });
 
-  it("can be framed by the pages of wrangler dev, links to their panels, and reports read errors", async ({
+  it("can be framed by the pages of wrangler dev, links to their panels and lessons, and reports read errors", async ({
     expect,
   }) => {
     const resultsDir = createTempDir();
@@ -38,9 +38,9 @@ describe("the report in the console", () => {
     const framedBy = (referer: string) => fetch(url, { headers: { referer } });
     const example = await framedBy("http://localhost:5555/");
     const links = [...(await example.text()).matchAll(/href="([^"]*leaderboard[^"]*)"/g)];
-    const [page = "", panel] = links.map(([, link]) => link);
+    const [page, panel] = links.map(([, link]) => link);
     expect(panel).toBe("http://localhost:5555/#/leaderboard");
-    expect(await (await fetch(new URL(page, url))).text()).toMatch(/^# Leaderboard/);
+    expect(page).toBe("http://localhost:5555/console/lessons/leaderboard");
     expect(await (await framedBy("http://other.test/")).text()).not.toContain("other.test");
     // The console may be on any free port.
     expect(example.headers.get("content-security-policy")).toContain(

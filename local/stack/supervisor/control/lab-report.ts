@@ -1,22 +1,23 @@
 /**
  * @module
- * Serves the latest lab report, which the console shows in a frame, and the pattern pages that it links to. They need
- * no key, because a frame cannot send one, and other origins can neither frame nor read them.
+ * Serves the latest lab report, which the console shows in a frame. It needs no key, because a frame cannot send one,
+ * and other origins can neither frame nor read it.
  */
 import { readdir, readFile, stat } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { join } from "node:path";
 import { isOrigin, isOriginAllowed, LOCALHOST } from "../../../../shared/config/origins.ts";
-import { PATTERNS } from "../../../../shared/patterns.ts";
 import { commandText, ROOT } from "../../../command-support/install-location.ts";
 
 /** The console URL that the links in a report point to. */
 export const DEFAULT_CONSOLE_URL = "http://127.0.0.1:8787";
 
 const EXAMPLE = "loadtest/results/example/report.html";
-const PAGES = PATTERNS.map(({ id }) => `functions/${id}/README.md`);
 /** The files that the package must include for this module. */
-export const REPORT_FILES = [EXAMPLE, ...PAGES];
+export const REPORT_FILES = [EXAMPLE];
+
+/** A link to a pattern's Markdown page, which a browser would show as source. */
+const README_LINK = /href="[^"]*\/([a-z-]+)\/README\.md"/g;
 
 /** `LOCALHOST` in Content Security Policy syntax. */
 const LOCALHOST_CSP_SOURCES = "http://localhost:* http://127.0.0.1:*";
@@ -28,29 +29,31 @@ export interface ReportPage {
   readonly origins: readonly string[];
 }
 
-const findPage = (url: string) => PAGES.find((page) => url.endsWith(`/${page}`));
-
-export const isReportRequest = ({ method, url = "" }: IncomingMessage): boolean =>
-  method === "GET" && (url === "/report" || findPage(url) !== undefined);
+export const isReportRequest = ({ method, url }: IncomingMessage): boolean =>
+  method === "GET" && url === "/report";
 
 export async function sendReport(
-  { url = "", headers: { referer = "" } }: IncomingMessage,
+  { headers: { referer = "" } }: IncomingMessage,
   response: ServerResponse,
   { resultsDir, origins }: ReportPage,
 ): Promise<void> {
-  const page = findPage(url);
-  const text = await (page ? readFile(join(ROOT, page), "utf8") : latestReport(resultsDir));
+  const report = await latestReport(resultsDir);
   // The console that frames the report may be on any port, so the links are rewritten to match.
   const origin = referer.replace(/\/$/, "");
   const isConsole =
     isOrigin(origin) && isOriginAllowed(origins, { origin, url: DEFAULT_CONSOLE_URL });
   const ancestors = origins.map((one) => (one === LOCALHOST ? LOCALHOST_CSP_SOURCES : one));
   response.writeHead(200, {
-    "content-type": `text/${page ? "plain" : "html"}; charset=utf-8`,
+    "content-type": "text/html; charset=utf-8",
     "content-security-policy": `default-src 'none'; style-src 'unsafe-inline'; img-src data:; frame-ancestors ${ancestors.join(" ")}`,
     "cache-control": "no-store",
   });
-  response.end(isConsole ? text.replaceAll(`${DEFAULT_CONSOLE_URL}/#`, `${origin}/#`) : text);
+  const consoleUrl = isConsole ? origin : DEFAULT_CONSOLE_URL;
+  response.end(
+    report
+      .replaceAll(`${DEFAULT_CONSOLE_URL}/#`, `${consoleUrl}/#`)
+      .replace(README_LINK, (_, id) => `href="${consoleUrl}/console/lessons/${id}"`),
+  );
 }
 
 /** Returns the latest report, or the example, labelled as such, if the user has not run the lab yet. */
