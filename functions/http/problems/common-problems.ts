@@ -290,6 +290,12 @@ function upstreamProblem(error: UpstreamError, { attempts }: Deps): ErrorReply {
   return dependencyUnavailable(error);
 }
 
+/** Plain words for the faults whose names mean nothing to a caller. */
+const FAULT_TEXTS: Partial<Record<UpstreamError["fault"], string>> = {
+  circuit_open: "recent calls have failed",
+  garbage: "invalid response",
+};
+
 export function dependencyUnavailable(error: UpstreamError): ErrorReply {
   return new ErrorReply({
     status: 503,
@@ -303,7 +309,7 @@ export function dependencyUnavailable(error: UpstreamError): ErrorReply {
     //   names.
     code: `${error.dependency.replace("-", "_")}_unavailable`,
     title: "Dependency unavailable",
-    detail: `${error.dependency} is not available (${error.fault}). Try again later.`,
+    detail: `${error.dependency} is not available (${FAULT_TEXTS[error.fault] ?? error.fault}). Try again later.`,
     ...STORE_LIMITS.get(error.storeCode),
     ...(error.storeCode === STORE_DOWN && KNOWN_OUTAGE),
     outcome: error.outcome,
