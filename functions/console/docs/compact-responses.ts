@@ -4,6 +4,7 @@
  * operation. Here each error is one line with its codes. That also removes all references, which take Swagger UI
  * seconds to resolve. A raw value opens as a text field with its example, rather than as a file picker.
  */
+import { describePrerequisites } from "./prerequisites.ts";
 
 type Content = Readonly<Record<string, object>>;
 
@@ -11,6 +12,7 @@ interface ApiResponse {
   readonly description: string;
   readonly headers?: Readonly<Record<string, object>>;
   readonly content?: Content;
+  readonly "x-error-codes"?: readonly string[];
 }
 
 interface Operation {
@@ -28,6 +30,9 @@ export function withCompactResponses<Spec extends ApiDocument>(document: Spec): 
   const paths = mapValues(document.paths, (methods) =>
     mapValues(methods, ({ requestBody, ...operation }) => ({
       ...operation,
+      description: describePrerequisites(
+        Object.values(operation.responses).flatMap((response) => response["x-error-codes"] ?? []),
+      ),
       ...(requestBody && {
         requestBody: { ...requestBody, content: visibleContent(requestBody.content) },
       }),
