@@ -24,12 +24,13 @@ import { PanelPage } from "./app/panel-page.tsx";
 import { PauseNotice } from "./app/pause-notice.tsx";
 import { ReadOnlyNotice } from "./app/read-only-notice.tsx";
 import { SignIn } from "./app/sign-in.tsx";
-import { StoreStatusBar } from "./app/store-status-bar.tsx";
-import { throttledClient } from "./demo-runtime/demo-context.ts";
+import { StoreStatusBar, usePolling } from "./app/store-status-bar.tsx";
+import { retryCleanup, throttledClient } from "./demo-runtime/demo-context.ts";
 import { LabReport } from "./stack/lab-report-page.tsx";
 import { keyScopes } from "./view/key-scopes.ts";
 
 const LAB_REPORT_ROUTE = "lab-report";
+const CLEANUP_INTERVAL_MS = 2_000;
 
 function Console() {
   if (requestedTenant !== null) return <OtherTenant />;
@@ -53,6 +54,7 @@ function OtherTenant() {
 
 function Frame({ apiKey }: { readonly apiKey: string }) {
   const kv = useMemo(() => throttledClient(apiKey), [apiKey]);
+  usePolling(CLEANUP_INTERVAL_MS, () => retryCleanup(apiKey));
   const [pageId, ...subPath] = currentRoute.value;
   const pattern = PATTERNS.find(({ id }) => id === pageId);
   return (
@@ -77,7 +79,7 @@ function Frame({ apiKey }: { readonly apiKey: string }) {
         ) : pattern !== undefined ? (
           <PanelPage key={pattern.id} pattern={pattern} at={subPath} kv={kv} apiKey={apiKey} />
         ) : LOCAL_STACK && pageId === LAB_REPORT_ROUTE ? (
-          <LabReport />
+          <LabReport endsTour={subPath[0] === "tour"} />
         ) : (
           <Home kv={kv} apiKey={apiKey} />
         )}
@@ -86,6 +88,11 @@ function Frame({ apiKey }: { readonly apiKey: string }) {
       <PauseNotice />
     </>
   );
+}
+
+function titleOf(pageId: string): string {
+  if (LOCAL_STACK && pageId === LAB_REPORT_ROUTE) return "Lab report";
+  return PATTERNS.find(({ id }) => id === pageId)?.title ?? "Patterns";
 }
 
 interface MainProps {
@@ -103,7 +110,7 @@ function Main({ of, children }: MainProps) {
       scrollTo(0, 0);
     }
     previousRoute.current = of;
-    document.title = `${PATTERNS.find(({ id }) => id === of)?.title ?? "Patterns"} – edge-kv-patterns`;
+    document.title = `${titleOf(of)} – edge-kv-patterns`;
   }, [of]);
   return (
     <main ref={main} tabIndex={-1}>

@@ -8,6 +8,7 @@ import { useRef } from "preact/hooks";
 import type { Client } from "../../../shared/client/index.ts";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
 import { rejectedKey } from "../stack/faults.ts";
+import { isAllowed } from "../view/key-scopes.ts";
 import { linkTo } from "./hash-route.ts";
 import { DemoHost } from "./panel-page.tsx";
 import { loadCard, useModule } from "./panels.ts";
@@ -19,7 +20,8 @@ const METRICS_POLL_INTERVAL_MS = 5_000;
 
 export function Home({ kv, apiKey }: { readonly kv: Client; readonly apiKey: string }) {
   const { traffic, refusal: rejection } = useTraffic(kv);
-  const hasTour = LOCAL_STACK && rejectedKey.value !== apiKey;
+  const hasTour =
+    LOCAL_STACK && rejectedKey.value !== apiKey && isAllowed("write", "coordinator-ring");
   return (
     <>
       {/* Local stack only: a deployment has no database that may be killed, and pays for each write. */}

@@ -5,6 +5,7 @@ import { useLayoutEffect, useMemo } from "preact/hooks";
 import type { Client } from "../../../shared/client/index.ts";
 import type { Pattern, PatternId } from "../../../shared/patterns.ts";
 import { type DemoHandle, openDemo } from "../demo-runtime/demo-context.ts";
+import { isAllowed } from "../view/key-scopes.ts";
 import { Requests } from "../view/request-log.tsx";
 import { linkTo } from "./hash-route.ts";
 import { type DataProps, loadData, loadDemo, useModule } from "./panels.ts";
@@ -19,7 +20,7 @@ export interface PanelPageProps {
 }
 
 export function PanelPage({ pattern: { id, title, promise }, at, kv, apiKey }: PanelPageProps) {
-  const [view = LOCAL_STACK ? "demo" : "data", ...rest] = at;
+  const [view = LOCAL_STACK && isAllowed("write", id) ? "demo" : "data", ...rest] = at;
   const tab = (name: string, label: string) => (
     <a href={linkTo(id, name)} aria-current={view === name ? "page" : undefined}>
       {label}
@@ -50,14 +51,22 @@ function StoredData({ id, ...props }: DataProps & { readonly id: PatternId }) {
 
 function Demonstration({ id, apiKey }: { readonly id: PatternId; readonly apiKey: string }) {
   const module = useModule(loadDemo, id);
-  // On a deployment, the demo starts only on request, so that opening a page never writes data.
-  const isStarted = useSignal(LOCAL_STACK);
+  const isRequested = useSignal(false);
   if (module === null) return null;
-  if (!isStarted.value) {
+  const patterns = [id, module.alsoUses ?? id];
+  if (!patterns.every((one) => isAllowed("read", one) && isAllowed("write", one))) {
+    return <p>The demo stores data, so it needs an API key with the scopes read and write.</p>;
+  }
+  const leftover = isAllowed("admin", id) ? undefined : module.leavesWithoutAdmin;
+  // On a deployment, the demo starts only on request, so that opening a page never writes data.
+  if (!isRequested.value && (!LOCAL_STACK || leftover !== undefined)) {
     return (
       <div class="ask">
         <p>The demo runs against this deployment. {module.loadNotice}</p>
-        <button type="button" class="action main" onClick={() => (isStarted.value = true)}>
+        {leftover !== undefined && (
+          <p>This API key lacks the scope admin, so the demo cannot delete {leftover}.</p>
+        )}
+        <button type="button" class="action main" onClick={() => (isRequested.value = true)}>
           Start the demo
         </button>
       </div>

@@ -7,10 +7,12 @@
  *
  * 1. A demo starts on load. The main button demonstrates the guarantee, and a sentence explains what is happening to someone who
  *    does not know the pattern.
- * 2. A demo claims only what it has checked in this run (`InvariantCheck`). A claim that does not hold is shown in red.
+ * 2. A demo claims only what it has checked in this run (`InvariantCheck`). A claim that does not hold is shown in red,
+ *    and a state that the service has not reported is shown as unknown.
  * 3. Loops use `context.every`, so that they pause while the page is hidden or idle, and end when the panel is closed.
  * 4. It calls the service only through `context.kv`, uses names that begin with `context.prefix`, and registers their deletion with
- *    `context.addCleanup`. The lock space `console` cannot be deleted, so all pages share it.
+ *    `context.addCleanup`. The lock space `console` cannot be deleted, so all pages share it. Any other lasting change asks
+ *    first (`Command`).
  * 5. Code that breaks a store is behind `LOCAL_STACK && …`, which leaves it out of a deployment.
  * 6. A drawing has `role="img"` and an `aria-label`, or is hidden from screen readers. Colors come from `style.css`, and are
  *    never the only cue.
@@ -51,6 +53,10 @@ export interface DemoModule {
    * 30 requests a second."
    */
   readonly loadNotice: string;
+  /** What the demo leaves behind if the API key lacks the scope `admin`, such as "its topic". */
+  readonly leavesWithoutAdmin?: string;
+  /** The pattern in which the demo also stores data, if it uses a second one. */
+  readonly alsoUses?: PatternId;
 }
 
 export interface DataProps {

@@ -74,7 +74,7 @@ function NextStop({ after }: { readonly after: PatternId }) {
   const [id, what] = stops[stops.findIndex(([id]) => id === after) + 1] ?? [];
   const go = async () => {
     await openFaults(key.value ?? "")?.repairAll();
-    location.hash = linkTo(id ?? "lab-report");
+    location.hash = id === undefined ? linkTo("lab-report", "tour") : linkTo(id);
   };
   return <Action run={go}>{what === undefined ? "Last: compare them" : `Next: ${what}`}</Action>;
 }

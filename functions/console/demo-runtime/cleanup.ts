@@ -1,15 +1,16 @@
 /**
  * @module
  * Cleans up demo data. A closing page may have no time to do so, and a store may be down. So the browser keeps the
- * cleanup requests until they get a response, and the next page sends any that remain.
+ * cleanup requests until they get a response, and any open page resends those that remain.
  */
 
 import type { Input } from "../../../shared/client/call/request.ts";
-import type { Route } from "../../../shared/client/index.ts";
+import type { Problem, Route } from "../../../shared/client/index.ts";
+import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 
 export type Deletion = readonly [route: Extract<Route, `DELETE ${string}`>, input: Input];
 type Send = (...deletion: Deletion) => Promise<{ readonly error?: Failure | undefined }>;
-type Failure = { readonly retryable: boolean };
+type Failure = Pick<Problem, "retryable" | "outcome">;
 
 const STORAGE_PREFIX = "edge-kv-patterns.left.";
 
@@ -24,24 +25,38 @@ export function persistDeletions(prefix: string, closed: AbortSignal) {
       deletions.push(deletion);
       localStorage.setItem(name, JSON.stringify(deletions));
     },
-    sendAll: (send: Send) => sendAll(name, deletions, send),
+    /** Sends all requests at once, because the page may be about to unload. */
+    sendAll: (send: Send) => sendAll(name, deletions, send, Math.max(1, deletions.length)),
   };
 }
 
-/** Sends the cleanup requests of all panels that are no longer open in any window. */
+/**
+ * Sends the cleanup requests of all panels that are no longer open in any window. Each panel's go one at a time, so
+ * that a store that is still down does not take all of the browser's connections.
+ */
 export async function deleteLeftovers(send: Send): Promise<void> {
   // Without HTTPS there are no Web Locks, so the page cannot detect which panels are open.
   if (navigator.locks === undefined) return;
   const names = Object.keys(localStorage).filter((name) => name.startsWith(STORAGE_PREFIX));
   const sent = names.map((name) =>
     navigator.locks.request(name, { ifAvailable: true }, async (lock) => {
-      if (lock !== null) await sendAll(name, JSON.parse(localStorage.getItem(name) ?? "[]"), send);
+      if (lock !== null)
+        await sendAll(name, JSON.parse(localStorage.getItem(name) ?? "[]"), send, 1);
     }),
   );
   await Promise.allSettled(sent);
 }
 
-async function sendAll(name: string, deletions: readonly Deletion[], send: Send): Promise<void> {
-  const results = await Promise.all(deletions.map((deletion) => send(...deletion)));
-  if (!results.some(({ error }) => error?.retryable)) localStorage.removeItem(name);
+async function sendAll(
+  name: string,
+  deletions: readonly Deletion[],
+  send: Send,
+  concurrency: number,
+): Promise<void> {
+  let isComplete = true;
+  await forEachConcurrently(deletions, concurrency, async (deletion) => {
+    const { error } = await send(...deletion);
+    if (error?.retryable || error?.outcome === "unknown") isComplete = false;
+  });
+  if (isComplete) localStorage.removeItem(name);
 }

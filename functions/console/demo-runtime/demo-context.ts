@@ -11,6 +11,7 @@ import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrentl
 import { type AnyCall, createExactClient } from "../app/exact-client.ts";
 import { untilInUse } from "../app/idle.ts";
 import { type Faults, openFaults } from "../stack/faults.ts";
+import { isAllowed } from "../view/key-scopes.ts";
 import { type Deletion, deleteLeftovers, persistDeletions } from "./cleanup.ts";
 import { createRequestLog, type RequestLog } from "./request-log.ts";
 import { createThrottle } from "./throttle.ts";
@@ -46,8 +47,8 @@ export interface DemoContext {
   /** The events that the timeline shows. */
   readonly trace: Trace;
   /**
-   * Registers a request that deletes the panel's data. It is sent when the panel is closed or, failing that, on the
-   * next page load.
+   * Registers a request that deletes the panel's data. It is sent when the panel is closed, and resent until the
+   * store responds.
    */
   addCleanup(...deletion: Deletion): void;
 }
@@ -103,6 +104,13 @@ export function throttledClient(
     return throttle(() => send(route, { signal: closed, ...input }));
   };
   return { ...client, request: request as Client["request"] };
+}
+
+/** Resends the cleanup requests that have failed. Sends nothing if there are none. */
+export async function retryCleanup(key: string): Promise<void> {
+  // A rejected request is forgotten, so leave them to a window whose key may send them.
+  if (!isAllowed("write")) return;
+  await deleteLeftovers(createExactClient({ url: location.origin, key }).request as AnyCall);
 }
 
 export function openDemo(key: string): DemoHandle {

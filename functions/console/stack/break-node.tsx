@@ -1,9 +1,10 @@
 /** @module Buttons that break one of several nodes, and repair it. Only on the local stack. */
 import { useSignal } from "@preact/signals";
+import { useEffect } from "preact/hooks";
 import type { DemoContext } from "../demo-runtime/demo-context.ts";
 import { Action } from "../view/action-button.tsx";
-import { emptyNode } from "./empty-node.ts";
-import { type FaultKind, type Faults, isSingleDatabase } from "./faults.ts";
+import { type Faults, isSingleDatabase } from "./faults.ts";
+import { harmNode, isRefilling, type NodeFault, refillNodes } from "./harm-node.ts";
 
 const PAST_TENSE_BY_FAULT = {
   kill: "killed",
@@ -12,8 +13,6 @@ const PAST_TENSE_BY_FAULT = {
   empty: "emptied",
 } as const;
 const EXTRA_FAULTS_BY_LABEL = { Freeze: "freeze", "Cut off": "cut off", Empty: "empty" } as const;
-
-type NodeFault = Exclude<FaultKind, "crash">;
 
 export interface BreakNodeProps {
   readonly context: DemoContext;
@@ -33,7 +32,11 @@ export function BreakNode(props: BreakNodeProps) {
   const { context, faults, nodes, victim, onHarm, hasMore = true } = props;
   const { main = { how: "kill", label: `Kill ${victim ?? "a node"}` } } = props;
   const selectedNode = useSignal<string | null>(null);
-  const isRefilling = useSignal(false);
+  const isStateKnown = faults.broken.value !== null;
+  // Finish a refill that a reload has interrupted. If that fails, the next fault reports why.
+  useEffect(() => {
+    if (faults.broken.value?.size === 0) refillNodes(context.kv, faults).catch(() => undefined);
+  }, [isStateKnown]);
   if (isSingleDatabase.value) {
     return <p>All nodes share one Redis here. To kill one, start without --single-database.</p>;
   }
@@ -42,17 +45,10 @@ export function BreakNode(props: BreakNodeProps) {
   const label = isRefilling.value ? "Waiting for all copies …" : main.label;
   const faultButtonProps = (nodeId: string | null, how: NodeFault) => ({
     disabled: nodeId === null || brokenNode !== undefined || isRefilling.value,
-    async run() {
+    run() {
       const id = nodeId ?? "";
       const mark = () => onHarm(id, PAST_TENSE_BY_FAULT[how]);
-      if (how !== "empty") {
-        mark();
-        return await faults.harm(id, how);
-      }
-      isRefilling.value = true;
-      await emptyNode(id, { context, faults, onEmpty: mark }).finally(
-        () => (isRefilling.value = false),
-      );
+      return harmNode(id, { how, context, faults, onHarm: mark });
     },
   });
   const repairButtonProps = (nodeId: string) => ({

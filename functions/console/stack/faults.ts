@@ -169,5 +169,7 @@ function findBrokenStores({ processes, faults }: State): BrokenStores {
   }
   for (const { id, state } of processes)
     if (state !== "up") brokenStores.set(id, PROCESS_STATE_LABELS[state] ?? state);
+  // The stack runs Postgres as two processes, which a fault stops together.
+  if (brokenStores.has("postgres")) brokenStores.delete("postgres-server");
   return brokenStores;
 }

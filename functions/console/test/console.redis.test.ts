@@ -112,7 +112,7 @@ describe("the console", { tags: "browser" }, () => {
     const page = await open();
     const { url } = started.stack;
     const read = await page.waitForResponse(
-      (one) => one.ok() && one.request().method() === "GET" && one.url().includes("/keys/"),
+      (one) => one.ok() && one.request().method() === "GET" && one.url().includes("ring/keys/"),
     );
     const key = decodeURIComponent(read.url().replace(`${url}/coordinator-ring/keys/`, ""));
     await createClient(addressOf(started.stack)).request("DELETE /coordinator-ring/keys/{key}", {

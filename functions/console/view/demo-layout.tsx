@@ -36,6 +36,8 @@ export interface SceneProps {
   readonly buttons?: readonly (Button | false)[];
   /** Custom controls that replace the main button. */
   readonly actions?: ComponentChildren;
+  /** Custom controls that follow the other buttons. */
+  readonly otherActions?: ComponentChildren;
   /** Three or four key figures. */
   readonly figures: readonly Figure[];
   readonly timeline?: ComponentChildren;
@@ -70,6 +72,7 @@ function Scene(props: SceneProps) {
       <div class="drawing">{drawing}</div>
       <div class="actions others">
         {buttons.map((one) => one && one !== main && renderButton(one))}
+        {props.otherActions}
       </div>
       <dl class="figures">
         {figures.map(({ label, value, tone }, index) => (

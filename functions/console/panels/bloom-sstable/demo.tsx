@@ -13,7 +13,8 @@ import { filterScene } from "./filter-scene.tsx";
 import { BATCH_SIZE, Orders, type StoreStats } from "./scenario.ts";
 
 export const loadNotice =
-  "It writes 10,000 keys of 1 KB to a new store in 100 requests, and reads them back. The store is erased when you leave.";
+  "It writes 10,000 keys of 1 KB to a new store in 100 requests, and reads them back.";
+export const leavesWithoutAdmin = "its store, whose keys expire after ten minutes";
 
 const TITLE = `Each tick is ${BATCH_SIZE} confirmed orders, a new table, or a compaction`;
 /** The size at which a memtable is flushed to a table. */

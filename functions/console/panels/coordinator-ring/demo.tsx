@@ -34,7 +34,12 @@ export function buildScene(
   ];
   const nodes = scenario.ring.value?.nodes ?? [];
   const ids = nodes.map(({ id }) => id);
-  const broken = new Map([...(faults?.broken.value ?? [])].filter(([id]) => ids.includes(id)));
+  // The stack knows of its own faults before the ring does, and only the ring knows of any others.
+  const broken = new Map([
+    ...nodes.filter(({ state }) => state === "down").map(({ id }) => [id, "down"] as const),
+    ...[...(faults?.broken.value ?? [])].filter(([id]) => ids.includes(id)),
+  ]);
+  const isKnown = ids.length > 0 && scenario.problem.value === null;
   const waitedMs = Math.max(...keys.map((key) => key.waitedMs));
   const countKeysLedBy = (id: string) => keys.filter(({ leader }) => leader === id).length;
   const [busiest = null] = ids.toSorted((a, b) => countKeysLedBy(b) - countKeysLedBy(a));
@@ -63,7 +68,10 @@ export function buildScene(
       { label: "confirmed writes, read back", value: checked },
       checked === 0 ? { label: "lost", value: "–" } : { label: "lost", value: lost, tone },
       { label: "wait for a new leader", value: waitedMs === 0 ? "–" : formatSeconds(waitedMs) },
-      { label: "databases that work", value: `${ids.length - broken.size} of ${ids.length}` },
+      {
+        label: "databases that work",
+        value: isKnown ? `${ids.length - broken.size} of ${ids.length}` : "–",
+      },
     ],
     timeline: (
       <Timeline
@@ -94,6 +102,8 @@ function describeState(
       )}
     </>
   );
+  if (scenario.problem.value !== null)
+    return ["The state of the ring is unknown.", scenario.problem.value];
   if (ring !== null && ring.lost > 0) {
     const detail = "Keys that were on both are unavailable until you accept the loss, under Data.";
     return ["Two databases have lost their data.", detail];
@@ -128,6 +138,8 @@ function describeState(
   }
   return [
     headlineWithCounts(`${ring.nodes.length} databases,`),
-    "Each key has three copies, and one of them leads.",
+    ring.copying > 0
+      ? "Some keys are being copied to a database that lacks them …"
+      : "Each key has three copies, and one of them leads.",
   ];
 }

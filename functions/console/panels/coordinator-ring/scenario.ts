@@ -45,6 +45,8 @@ const DEADLINE_MS = 2_000;
 export function writeAndReadBack(context: DemoContext) {
   const { kv, trace } = context;
   const ring = signal<Ring | null>(null);
+  /** Why the state of the ring could not be read, if the latest attempt failed. */
+  const problem = signal<string | null>(null);
   const act = signal<NodeAction | null>(null);
   /** How many confirmed writes were read back, and how many of them were missing. */
   const sums = signal({ checked: 0, lost: 0 });
@@ -59,6 +61,7 @@ export function writeAndReadBack(context: DemoContext) {
     const { data, error } = await kv.request("GET /coordinator-ring/ring");
     if (error?.code === "missing_scope") throw new Error(error.detail);
     if (round === 1) for (const key of keys) startIncrementLoop(context, key, { ring, sums });
+    problem.value = error?.detail ?? null;
     if (data === undefined) return;
     ring.value = data;
     const last = empty.value === null ? null : act.value;
@@ -74,7 +77,7 @@ export function writeAndReadBack(context: DemoContext) {
     act.value = { node, what, epoch: ring.value?.epoch ?? 0, atMs: performance.now() };
   };
   const all = computed(() => keys.map(({ value }) => value));
-  return { keys: all, ring, sums, act, empty, harmed };
+  return { keys: all, ring, problem, sums, act, empty, harmed };
 }
 
 interface SharedSignals {

@@ -13,6 +13,7 @@ import { WORKERS, Workers } from "./scenario.ts";
 
 export const loadNotice =
   "Four workers take turns with one lock and write one key, about 10 requests a second while you use the page.";
+export const alsoUses = "quorum-consistency";
 
 const TITLE = "Each bar shows when a worker held the lock";
 

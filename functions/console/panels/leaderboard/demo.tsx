@@ -10,6 +10,7 @@ import { ME, PLAYERS, Players } from "./scenario.ts";
 
 export const loadNotice =
   "It creates a board with 50 players, and sends about 4 requests a second while you use the page.";
+export const leavesWithoutAdmin = "its board";
 
 export const Demo = defineDemo(
   (context) => new Players(context),

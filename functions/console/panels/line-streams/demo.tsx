@@ -76,6 +76,7 @@ function rowOf({ at, partition }: Order): readonly [Point, step: number] {
 
 export const loadNotice =
   "It creates a topic, and sends and receives about four messages a second while you use the page.";
+export const leavesWithoutAdmin = "its topic";
 
 const TITLE = "Each bar is an order being processed; its colour is the partition";
 

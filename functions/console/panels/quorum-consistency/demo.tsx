@@ -38,6 +38,7 @@ export const Demo = defineDemo(
           victim={nodes[1] ?? null}
           onHarm={(node, what) => {
             trace.mark(`${node} ${what}`, what === "repaired" ? "good" : "bad");
+            scenario.emptied.value = what === "emptied" ? node : null;
             scenario.resetMeasurement();
           }}
         />
@@ -46,7 +47,7 @@ export const Demo = defineDemo(
         { label: "acknowledged writes", value: scenario.writes.value },
         scenario.kept.figure("lost", "reads"),
         { label: `slowest write${before}`, value: `${Math.round(slowestMs)} ms` },
-        { label: "keys still to catch up", value: scenario.missed.value },
+        { label: "keys still to catch up", value: scenario.missed.value ?? "–" },
       ],
       timeline: <Timeline title={TITLE} trace={trace} lanes={[...KEYS, ...nodes]} />,
     };
@@ -62,20 +63,29 @@ function describeState(scenario: Quorum): string {
     const continuesText = `Writes continue: the other two form a majority and record what ${node} misses.`;
     return `**${node} is ${scenario.harmOf(node)}.** ${writes < WRITES_AFTER_FAULT_MIN ? "Do writes continue?" : continuesText}`;
   }
+  const filling = scenario.nodes.value.find((one) => scenario.isFilling(one));
+  if (filling !== undefined)
+    return `**${filling} was emptied.** It does not vote until the other two have copied all keys back …`;
   if (beforeMs === null) {
     return "Two of three Redis nodes must agree on each write, and none of them leads. Kill one: does anybody have to wait?";
   }
-  return writes >= WRITES_AFTER_FAULT_MIN &&
-    scenario.nodes.value.every((one) => scenario.hasAll(one))
-    ? "**All three nodes have every key again.** Nothing was lost."
-    : "The node is back and catching up …";
+  const emptied = scenario.emptied.value;
+  const hasCaughtUp =
+    writes >= WRITES_AFTER_FAULT_MIN &&
+    scenario.missed.value === 0 &&
+    scenario.nodes.value.every((one) => scenario.hasAll(one));
+  if (hasCaughtUp)
+    return `**All three nodes have every key again.** Nothing was lost${emptied === null ? "" : `, although ${emptied} was emptied`}.`;
+  return emptied === null
+    ? "The node is back and catching up …"
+    : `**${emptied} was emptied.** It is catching up …`;
 }
 
 /** Draws the three nodes, each with its value of every key. */
 function Nodes({ scenario }: { readonly scenario: Quorum }) {
   const nodes = scenario.nodes.value;
   const column = (node: string, index: number) => {
-    const fault = scenario.harmOf(node);
+    const fault = scenario.harmOf(node) ?? (scenario.isFilling(node) ? "emptied" : undefined);
     const nodeColour = fault === undefined ? colourOf(nodes, node) : null;
     const cell = (key: string, row: number) => {
       const copy = scenario.copies.value.find((one) => one.node === node && one.key === key);

@@ -14,8 +14,8 @@ export interface ReplicaState {
   /** The value that the node has, if known. */
   readonly value: number | undefined;
   readonly isCurrent: boolean;
-  /** Whether the node has lost its data. It does not vote until it has recovered. */
-  readonly isFilling: boolean;
+  /** As the service reports it. A `recovering` node has lost its data, and does not vote until it has it back. */
+  readonly state: "ok" | "behind" | "unreachable" | "recovering";
 }
 
 export const KEYS = ["key 1", "key 2", "key 3", "key 4"];
@@ -24,8 +24,10 @@ const VERSIONS_MAX = 2_000;
 export class Quorum {
   readonly nodes = signal<readonly string[]>([]);
   readonly copies = signal<readonly ReplicaState[]>([]);
-  /** The number of keys that the nodes have yet to catch up on. */
-  readonly missed = signal(0);
+  /** The number of keys that the nodes have yet to catch up on, or null if that is unknown. */
+  readonly missed = signal<number | null>(null);
+  /** The node that the user's latest fault has emptied, if it was that kind of fault. */
+  readonly emptied = signal<string | null>(null);
   readonly writes = signal(0);
   /** Checks that a read returns at least the value that was acknowledged before it began. */
   readonly kept = new InvariantCheck();
@@ -55,7 +57,7 @@ export class Quorum {
       for (const node of nodes)
         context.trace.bar(node, this.hasAll(node) ? colourOf(nodes, node) : null);
       const { data } = await context.kv.request("GET /quorum-consistency/hints");
-      if (data) this.missed.value = data.nodes.reduce((sum, { pending }) => sum + pending, 0);
+      this.missed.value = data?.nodes.reduce((sum, { pending }) => sum + pending, 0) ?? null;
     });
   }
 
@@ -64,9 +66,10 @@ export class Quorum {
     this.recent.value = { writes: 0, slowestMs: 0, beforeMs: this.recent.value.slowestMs };
   }
 
-  /** Returns the fault that the user has injected into a node, if any. */
+  /** Returns the fault that the user has injected into a node or, failing that, what the service has noticed. */
   harmOf(node: string): string | undefined {
-    return this.#context.faults?.broken.value?.get(node);
+    const noticed = this.#isIn("unreachable", node) ? "unreachable" : undefined;
+    return this.#context.faults?.broken.value?.get(node) ?? noticed;
   }
 
   hasAll(node: string): boolean {
@@ -74,12 +77,16 @@ export class Quorum {
     return current.length === KEYS.length && this.harmOf(node) === undefined;
   }
 
-  #isFilling(node: string): boolean {
-    return this.copies.value.some((copy) => copy.node === node && copy.isFilling);
+  isFilling(node: string): boolean {
+    return this.#isIn("recovering", node);
+  }
+
+  #isIn(state: ReplicaState["state"], node: string): boolean {
+    return this.copies.value.some((copy) => copy.node === node && copy.state === state);
   }
 
   #hasMajority(): boolean {
-    return this.nodes.value.filter((node) => this.harmOf(node) || this.#isFilling(node)).length < 2;
+    return this.nodes.value.filter((node) => this.harmOf(node) || this.isFilling(node)).length < 2;
   }
 
   #requestFor(key: string) {
@@ -132,7 +139,8 @@ export class Quorum {
       const isNearlyCurrent =
         state === "behind" && value !== undefined && value >= acknowledgedValue - 1;
       const isCurrent = version !== null && (state === "ok" || isNearlyCurrent);
-      return { key, node, value: value ?? last, isCurrent, isFilling: state === "recovering" };
+      const shown = state === "recovering" ? value : (value ?? last);
+      return { key, node, value: shown, isCurrent, state };
     });
     this.nodes.value = copies.map(({ node }) => node);
     this.copies.value = [...before.filter((copy) => copy.key !== key), ...copies];

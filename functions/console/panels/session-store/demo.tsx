@@ -26,12 +26,13 @@ export const Demo = defineDemo(
       scenario.life.value,
     ];
     const redisFault = context.faults?.broken.value?.get("main");
+    const isDown = redisFault !== undefined && redisFault !== "dropping responses";
     const disabled = phone.state !== "signed in" || laptop.state !== "signed in";
     const absoluteTimeoutText =
       timeouts === null ? "" : ` (any session after ${formatDuration(timeouts.absoluteMs)})`;
     const dropResponses = () => context.faults?.add(RESPONSE_LOSS_FAULT);
     return {
-      drawing: <Devices phone={phone} laptop={laptop} />,
+      drawing: <Devices phone={phone} laptop={laptop} isDown={isDown} />,
       description: describeState(scenario, redisFault),
       broken:
         scenario.counted.broken("A cart did not have the pens that were put into it.") ||
@@ -79,8 +80,14 @@ function describeState({ phone, laptop, visit }: Shopper, redisFault: string | u
     : "Ann signs in on two devices …";
 }
 
+interface DevicesProps {
+  readonly phone: Device;
+  readonly laptop: Device;
+  readonly isDown: boolean;
+}
+
 /** The devices with their carts, and Redis, which has the session of each. */
-function Devices({ phone, laptop }: Readonly<Record<"phone" | "laptop", Device>>) {
+function Devices({ phone, laptop, isDown }: DevicesProps) {
   const sessionCount = [phone, laptop].filter(({ state }) => state === "signed in").length;
   const cartOf = ({ state, pens }: Device) => (state === "signed in" ? `${pens} pens` : state);
   const shape = (device: Device, at: Point, size: Point) => {
@@ -102,9 +109,13 @@ function Devices({ phone, laptop }: Readonly<Record<"phone" | "laptop", Device>>
         text=""
         colour={laptop.state === "signed out" ? null : laptop.colour}
       />
-      <Frame box={[90, 226, 200, 50]} />
+      <Frame box={[90, 226, 200, 50]} colour={isDown ? null : "var(--line)"} />
       <Label at={[190, 247]} is="middle strong" text="Redis" />
-      <Label at={[190, 265]} is="middle" text={`open sessions of Ann: ${sessionCount}`} />
+      <Label
+        at={[190, 265]}
+        is="middle"
+        text={`open sessions of Ann: ${isDown ? "?" : sessionCount}`}
+      />
     </Picture>
   );
 }

@@ -2,14 +2,24 @@
  * @module
  * The shards' demo: customers fill their carts while replicas lag and a database joins or leaves.
  */
+
+import type { DemoProps } from "../../app/panels.ts";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { colourOf } from "../../view/colours.ts";
+import { Command } from "../../view/data/command-button.tsx";
 import { type Button, defineDemo } from "../../view/demo-layout.tsx";
 import { Dots, Frame, Label, Line, Picture, Shape, WIDTH } from "../../view/drawing-parts.tsx";
 import { Timeline } from "../../view/timeline.tsx";
-import { unwrap } from "../../view/unwrap.ts";
 import { type Cart, Shop } from "./scenario.ts";
-import { formatLag, isBehind, isMoving, lagOf, type Shard, SPARE_SHARD_ID } from "./shards.ts";
+import {
+  describeReplicas,
+  describeShards,
+  IN_SYNC,
+  isDown,
+  isMoving,
+  type Shard,
+  SPARE_SHARD_ID,
+} from "./shards.ts";
 
 interface ShardsDrawingProps {
   readonly shards: readonly Shard[];
@@ -26,25 +36,28 @@ function ShardsDrawing({ shards, carts }: ShardsDrawingProps) {
   const [width, middle] = [step - 8, step / 2];
   const columns = Math.max(1, Math.floor((width - 8) / DOT_SPACING));
   const column = (shard: Shard, index: number) => {
-    const { id, slots, replicas, state } = shard;
+    const { id, slots, state } = shard;
     const isUsed = slots > 0 || state === "joining";
     const colour = isUsed ? colourOf(names, id) : "var(--line)";
     const runs = [[Math.round(slots / SLOTS_PER_DOT), colour]] as const;
-    const lag = isBehind(shard) ? formatLag(lagOf(shard)) : null;
-    const copy = { colour: lag ? null : colour, text: "replica", small: lag ?? "in sync" };
+    const replicaState = describeReplicas(shard);
+    const isInSync = replicaState === IN_SYNC;
+    const copy = { colour: isInSync ? colour : null, text: "replica", small: replicaState ?? "" };
+    const hasFailed = isUsed && isDown(shard);
     return (
       <g key={id} transform={`translate(${index * step} 2)`}>
-        <Frame box={[4, 0, width, 190]} colour={colour} />
+        <Frame box={[4, 0, width, 190]} colour={hasFailed ? null : colour} />
         <Label at={[middle, 20]} is="middle strong" text={id} />
+        {hasFailed && <Label at={[middle, 180]} is="middle bad" text="down" />}
         <Dots
           at={[middle - ((columns - 1) * DOT_SPACING) / 2, 36]}
           {...{ columns, runs }}
           step={DOT_SPACING}
         />
         {!isUsed && <Label at={[middle, 100]} is="middle soft" text="not in use" />}
-        {isUsed && replicas.length > 0 && (
+        {isUsed && replicaState !== null && (
           <>
-            <Line from={[middle, 190]} to={[middle, 212]} colour={colour} isDashed={lag !== null} />
+            <Line from={[middle, 190]} to={[middle, 212]} colour={colour} isDashed={!isInSync} />
             <Shape at={[middle, 234]} size={[width, 44]} {...copy} />
           </>
         )}
@@ -68,7 +81,8 @@ function ShardsDrawing({ shards, carts }: ShardsDrawingProps) {
     );
   };
   const description = shards.map(
-    (one) => `${one.id}: ${one.slots} slots, replica ${formatLag(lagOf(one))}`,
+    (one) =>
+      `${one.id}: ${isDown(one) ? "down, " : ""}${one.slots} slots, replica ${describeReplicas(one) ?? "missing"}`,
   );
   return (
     <>
@@ -95,11 +109,12 @@ export const Demo = defineDemo(
     const longest = longestPauseMs === 0 ? "" : ` (longest wait ${longestPauseMs} ms)`;
     return {
       drawing: <ShardsDrawing shards={shards} carts={scenario.carts} />,
-      description: describeState(shards),
+      description: describeState(scenario),
       broken: scenario.own.broken("A customer did not see their own change."),
-      buttons: LOCAL_STACK
-        ? [replicaLagButton(context, shards), spareShardButton(context, shards)]
-        : [],
+      buttons: [LOCAL_STACK && replicaLagButton(context, shards)],
+      otherActions: LOCAL_STACK && shards.length > 0 && !shards.some(isMoving) && (
+        <SpareShard context={context} shards={shards} />
+      ),
       figures: [
         scenario.own.figure("own changes not seen", "reads"),
         { label: "stale carts that others saw", value: scenario.older.value },
@@ -117,19 +132,11 @@ export const Demo = defineDemo(
   },
 );
 
-function describeState(shards: readonly Shard[]): string {
-  if (shards.length === 0) return "The customers are on their way …";
-  const moving = shards.find(isMoving);
-  if (moving !== undefined) {
-    const activity = moving.state === "joining" ? "takes its share" : "gives its share back";
-    return `**${moving.id} ${activity}.** Slots move with their carts, and the customers keep shopping.`;
-  }
-  if (shards.some(isBehind)) {
-    return "**The replicas are lagging.** Customers still see their own changes, because the primary serves them. Others see stale carts.";
-  }
-  const databases = shards.filter(({ slots }) => slots > 0);
-  const hasReplicas = databases.some(({ replicas }) => replicas.length > 0);
-  return `Ten customers fill their carts. The carts are spread over ${databases.length} databases.${hasReplicas ? " Each has a replica, which serves reads." : ""}`;
+function describeState({ shards, problem }: Shop): string {
+  if (problem.value !== null) return `**The state of the shards is unknown.** ${problem.value}`;
+  return shards.value.length === 0
+    ? "The customers are on their way …"
+    : describeShards(shards.value);
 }
 
 function replicaLagButton(
@@ -153,18 +160,27 @@ function replicaLagButton(
   };
 }
 
-function spareShardButton({ kv, trace }: DemoContext, shards: readonly Shard[]): Button {
-  const isSpareInUse = shards.some(({ id, slots }) => id === SPARE_SHARD_ID && slots > 0);
-  return {
-    label: `${isSpareInUse ? "Remove" : "Add"} ${SPARE_SHARD_ID}`,
-    disabled: shards.length === 0 || shards.some(isMoving),
-    run() {
-      trace.mark(`${SPARE_SHARD_ID} ${isSpareInUse ? "removed" : "added"}`, "good");
-      return isSpareInUse
-        ? unwrap(
-            kv.request("DELETE /sharding-replica/shards/{id}", { path: { id: SPARE_SHARD_ID } }),
-          )
-        : unwrap(kv.request("POST /sharding-replica/shards", { body: { id: SPARE_SHARD_ID } }));
-    },
-  };
+/** Unlike a fault, this change outlasts the demo and moves real keys, so it asks first. */
+function SpareShard({ context, shards }: DemoProps & { readonly shards: readonly Shard[] }) {
+  const { kv, trace } = context;
+  const id = SPARE_SHARD_ID;
+  const isInUse = shards.some((shard) => shard.id === id && shard.slots > 0);
+  const [verb, effect] = isInUse
+    ? ["Remove", `Its keys move to the other shards. ${id} stays out`]
+    : ["Add", `It takes its share of all keys, not only of the demo's. ${id} stays`];
+  return (
+    <Command
+      label={`${verb} ${id}`}
+      scope="operator"
+      description={`${effect} when you leave the demo. You can undo that here or under Data.`}
+      run={async () => {
+        const result = await (isInUse
+          ? kv.request("DELETE /sharding-replica/shards/{id}", { path: { id } })
+          : kv.request("POST /sharding-replica/shards", { body: { id } }));
+        if (result.error === undefined) trace.mark(`${id} ${isInUse ? "leaves" : "joins"}`, "good");
+        return result;
+      }}
+      done={`${id} is ${isInUse ? "leaving" : "joining"}.`}
+    />
+  );
 }

@@ -27,6 +27,8 @@ const readColour = (isOld: boolean) => (isOld ? "var(--c5)" : "var(--soft)");
 export class Shop {
   readonly carts: readonly Cart[];
   readonly shards = signal<readonly Shard[]>([]);
+  /** Why the shards could not be listed, if the latest attempt failed. `shards` is then empty. */
+  readonly problem = signal<string | null>(null);
   /** The current migration, or the last one since the panel was opened. */
   readonly migration = signal<Migration | null>(null);
   /** Checks that customers see their own changes. */
@@ -100,8 +102,10 @@ export class Shop {
   async #pollShards(): Promise<void> {
     const { kv } = this.#context;
     const before = this.shards.value;
-    const { data } = await kv.request("GET /sharding-replica/shards");
-    if (data !== undefined) this.shards.value = LOCAL_STACK ? withSpare(data.shards) : data.shards;
+    const { data, error } = await kv.request("GET /sharding-replica/shards");
+    const shards = data?.shards ?? [];
+    this.shards.value = LOCAL_STACK ? withSpare(shards) : shards;
+    this.problem.value = error?.detail ?? null;
     // `before` is included so that the migration is read once more after it ends, for the final figures.
     if (![...before, ...this.shards.value].some(isMoving)) return;
     const path = { migration: "latest" };

@@ -1,4 +1,4 @@
-/** @module The shards as the service lists them, and their lag in words. */
+/** @module The shards as the service lists them, and their state in words. */
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import { formatDuration } from "../../view/format.ts";
 
@@ -14,6 +14,8 @@ export type Promotion = NonNullable<
 
 /** The shard of the local stack that has no slots at first. */
 export const SPARE_SHARD_ID = "shard-4";
+
+const LIST = new Intl.ListFormat("en");
 
 /** The lag from which a replica is shown as lagging. */
 const LAG_THRESHOLD_MS = 1_000;
@@ -34,13 +36,53 @@ export function isMoving({ state }: Shard): boolean {
   return state === "joining" || state === "leaving";
 }
 
-/** Returns the lag of the shard's slowest replica, in milliseconds. */
-export function lagOf({ replicas }: Shard): number {
-  return Math.max(0, ...replicas.map(({ lagMs }) => lagMs ?? 0));
+export function isDown({ primary }: Shard): boolean {
+  return primary.state === "down";
+}
+
+/** Returns the lag of the shard's slowest replica, in milliseconds, or null if that of any replica is unknown. */
+function lagOf({ replicas }: Shard): number | null {
+  const lags = replicas.flatMap(({ lagMs }) => lagMs ?? []);
+  return lags.length < replicas.length ? null : Math.max(0, ...lags);
 }
 
 export function isBehind(shard: Shard): boolean {
-  return lagOf(shard) >= LAG_THRESHOLD_MS;
+  return (lagOf(shard) ?? 0) >= LAG_THRESHOLD_MS;
+}
+
+export const IN_SYNC = "in sync";
+
+/** Describes the worst of a shard's replicas in a few words. Returns null if it has none. */
+export function describeReplicas(shard: Shard): string | null {
+  if (shard.replicas.length === 0) return null;
+  if (shard.replicas.some(({ state }) => state === "down")) return "down";
+  const lagMs = lagOf(shard);
+  return lagMs !== null && lagMs < LAG_THRESHOLD_MS ? IN_SYNC : formatLag(lagMs);
+}
+
+/** Describes the state of the shards, starting with the worst news. `**this**` is bold. */
+export function describeShards(shards: readonly Shard[]): string {
+  const used = shards.filter(({ slots }) => slots > 0);
+  const namesOf = (some: readonly Shard[]) => LIST.format(some.map(({ id }) => id));
+  const down = used.filter(isDown);
+  if (down.length > 0) {
+    return `**${namesOf(down)} ${down.length === 1 ? "is" : "are"} down.** The carts there cannot be changed until you repair the primary, or fail over under Data.`;
+  }
+  const moving = shards.find(isMoving);
+  if (moving !== undefined) {
+    const activity = moving.state === "joining" ? "takes its share" : "gives its share back";
+    return `**${moving.id} ${activity}.** Slots move with their carts, and the customers keep shopping.`;
+  }
+  const behind = used.filter(isBehind);
+  if (behind.length > 0) {
+    return `**Replication lags on ${namesOf(behind)}.** Customers still see their own changes, because the primary serves them. Others see stale carts.`;
+  }
+  const alone = used.filter((shard) => describeReplicas(shard) !== IN_SYNC);
+  const replicas =
+    alone.length === 0
+      ? "Each has a replica, which serves reads."
+      : `${namesOf(alone)} ${alone.length === 1 ? "has" : "have"} no working replica.`;
+  return `Ten customers fill their carts. The carts are spread over ${used.length} databases. ${replicas}`;
 }
 
 /** Formats a replica's lag. The service reports null while the primary is unreachable. */
