@@ -66,15 +66,18 @@ async function refillRing(kv: Client, faults: Faults): Promise<void> {
 }
 
 async function refillQuorum(kv: Client): Promise<void> {
-  // The replicas of any key show whether a node has lost its data.
-  const { replicas } = await unwrap(
-    kv.request("GET /quorum-consistency/keys/{key}/replicas", { path: { key: "console" } }),
-  );
-  if (replicas.every(({ state }) => state === "ok")) return;
+  const areAllFilled = async () => {
+    // The replicas of any key show whether a node has lost its data.
+    const { replicas } = await unwrap(
+      kv.request("GET /quorum-consistency/keys/{key}/replicas", { path: { key: "console" } }),
+    );
+    return replicas.every(({ state }) => state === "ok");
+  };
+  if (await areAllFilled()) return;
   const path = await unwrap(kv.request("POST /quorum-consistency/repair", { body: {} }));
   await waitForData("Quorum consistency", async () => {
     const { data } = await kv.request("GET /quorum-consistency/operations/{operation}", { path });
-    return data?.state === "done";
+    return data?.state === "done" && (await areAllFilled());
   });
 }
 

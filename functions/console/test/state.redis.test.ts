@@ -68,7 +68,8 @@ describe("the console's state", { tags: "browser" }, () => {
         if (node === "node-1")
           await page.reload().then(() => page.getByText("Other ways to fail").click());
       }
-      await page.locator(".action.main[aria-disabled=false]").waitFor();
+      // While the node restarts, the button briefly offers to repair it.
+      await page.locator(".action.main[aria-disabled=false]", { hasNotText: "Repair" }).waitFor();
       expect(await page.getByRole("alert").allTextContents()).toEqual([]);
       const { replicas } = await unwrap(
         client().request("GET /quorum-consistency/keys/{key}/replicas", {
