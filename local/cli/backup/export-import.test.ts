@@ -534,7 +534,7 @@ describe("the backup of a store", () => {
     for (const name of [path, "backup.json"])
       edit(name, (text) => `\ufeff${text.replaceAll("\n", "\r\n")}`);
     await bank.store.clear();
-    await importAll(bank.backup());
+    await importAll(bank.backup(undefined, { store: "auth0=7C1" }));
     expect(await bank.total()).toBe(600);
     edit("backup.json", (text) => text.replace("sha256", "sha"));
     await expect(importAll(bank.backup())).rejects.toThrow("files[0].sha256 is missing");
@@ -846,6 +846,9 @@ describe("replacing stores", () => {
     await bank.transfer();
     await failToReplace();
     rmSync(fileOf("reused"), { recursive: true });
+    // Otherwise, the unfinished import would make the next export incomplete.
+    const path = { store: "auth0=7C1" };
+    await bank.kv.request("DELETE /bloom-sstable/stores/{store}/import", { path });
     await exportAll(bank.backup());
     await bank.transfer();
     await failToReplace();
