@@ -5,7 +5,7 @@ import type { Fetch } from "../../../shared/client/platform/abortable.ts";
 import { createItemsAdapter } from "./patterns/items.ts";
 import type { KeyRecord } from "./patterns/key-record.ts";
 import { createKeyValueAdapter } from "./patterns/key-values.ts";
-import { createStoreImporter } from "./patterns/store-import.ts";
+import { createBatchWriter } from "./patterns/store-batches.ts";
 import { createSnapshotReader } from "./patterns/store-pages.ts";
 import { connect, type TargetClient } from "./target-client.ts";
 
@@ -79,7 +79,7 @@ describe("an import", () => {
   const writeStores = (client: TargetClient, records = 250) =>
     Promise.all(
       Array.from({ length: 8 }, () =>
-        createStoreImporter(client, { ...OPTIONS, pattern: "bloom-sstable" }).write(keys(records)),
+        createBatchWriter(client, { ...OPTIONS, pattern: "bloom-sstable" })(keys(records)),
       ),
     );
   const IMPORTS = {
