@@ -1,6 +1,5 @@
 /** Exports and imports over a simulated link, which all requests share, by a fake clock. */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { SNAPSHOT_IDLE_MS } from "../../../durable-objects/bloom-sstable/snapshots.ts";
 import type { Fetch } from "../../../shared/client/platform/abortable.ts";
 import { createItemsAdapter } from "./patterns/items.ts";
 import type { KeyRecord } from "./patterns/key-record.ts";
@@ -14,6 +13,8 @@ afterEach(() => void vi.useRealTimers());
 
 const MEGABIT = 125_000;
 const TICK_MS = 50;
+/** As in `durable-objects/bloom-sstable/snapshots.ts`. */
+const SNAPSHOT_IDLE_MS = 30_000;
 const HEADERS = { "Kv-Request-Id": "1", "Content-Type": "application/json" };
 
 /** Shares its bytes evenly among the transfers that are under way. */
