@@ -1,6 +1,7 @@
 /** Exports and imports over a simulated link, which all requests share, by a fake clock. */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { Fetch } from "../../../shared/client/platform/abortable.ts";
+import type { Page } from "./pattern-adapter.ts";
 import { createItemsAdapter } from "./patterns/items.ts";
 import type { KeyRecord } from "./patterns/key-record.ts";
 import { createKeyValueAdapter } from "./patterns/key-values.ts";
@@ -204,7 +205,7 @@ describe("an export", () => {
     const read = createSnapshotReader(client, { pattern: "bloom-sstable", store: "a", prefix: "" });
     let restarts = 0;
     for (let position: string | null = ""; position !== null;) {
-      const page = await finish(read(position));
+      const page: Page = await finish(read(position));
       restarts += Number(page.isVoid === true);
       position = page.next;
     }
