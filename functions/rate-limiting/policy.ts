@@ -35,7 +35,7 @@ const BURST_ALGORITHMS: ReadonlySet<PolicyDefinition["algorithm"]> = new Set([
 
 /** The settings of a policy that the caller chooses. */
 export interface PolicyDefinition {
-  /** See `functions/rate-limiting/README.md#choose-an-algorithm`. */
+  /** See `docs/guides/rate-limiting.md#choose-an-algorithm`. */
   readonly algorithm: Algorithm | "quota";
   /** Units per window. */
   readonly limit: number;

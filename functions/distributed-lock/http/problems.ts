@@ -9,7 +9,7 @@ import {
 import { defineProblems, type ProblemDetails } from "../../http/problems/problem.ts";
 
 const MOVE_WARNING =
-  'Moving a lock can lower its fencing token: see "Change spaces" in functions/distributed-lock/README.md.';
+  'Moving a lock can lower its fencing token: see "Change spaces" in docs/guides/locks.md.';
 
 export const POSSIBLE_NEW_HOLDER: ProblemDetails = {
   detail:

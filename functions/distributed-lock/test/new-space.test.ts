@@ -1,4 +1,4 @@
-/** @module What "Change spaces" in `../README.md` relies on. */
+/** @module What "Change spaces" in `docs/guides/locks.md` relies on. */
 import { it } from "vitest";
 import { memorySql } from "../../../local/testing/stores/memory-sql.ts";
 import { STORE_MODES } from "./simulated-space.ts";

@@ -47,18 +47,16 @@ const DEFAULT_EXPORTS: Readonly<Record<string, string>> = {
   "edge-kv-patterns/worker": "service",
 };
 
-/** The entries that link to each pattern's limits. */
-const PATTERN_ENTRIES: Readonly<Record<string, readonly string[]>> = {
-  "bloom-sstable": ["kv.store"],
-  "cache-aside": ["kv.cached", "kv.items"],
-  "coordinator-ring": ["kv.ring"],
-  "distributed-lock": ["kv.lock"],
-  leaderboard: ["kv.leaderboard"],
-  "line-streams": ["kv.topic", "consumers"],
-  "quorum-consistency": ["kv.quorum"],
+/** The entries that link to the limits at the end of each guide. */
+const GUIDE_ENTRIES: Readonly<Record<string, readonly string[]>> = {
+  cache: ["kv.cached", "kv.items"],
+  leaderboards: ["kv.leaderboard"],
+  locks: ["kv.lock"],
+  queues: ["kv.topic", "consumers"],
   "rate-limiting": ["kv.limiter", "kv.rateLimit", "rateLimit"],
-  "session-store": ["kv.sessions", "session", "withSession"],
-  "sharding-replica": ["kv.shards"],
+  "replicated-keys": ["kv.ring", "kv.quorum", "kv.shards"],
+  sessions: ["kv.sessions", "session", "withSession"],
+  store: ["kv.store"],
 };
 
 /** The types that are exported only because a signature mentions them. */
@@ -112,11 +110,11 @@ export function arrangePages(project: ProjectReflection, entryPoints: readonly E
 }
 
 function linkLimits(entries: readonly DeclarationReflection[]): void {
-  for (const [pattern, names] of Object.entries(PATTERN_ENTRIES)) {
+  for (const [guide, names] of Object.entries(GUIDE_ENTRIES)) {
     for (const name of names) {
       const entry = entries.find((one) => one.name === name);
-      if (!entry) throw new Error(`PATTERN_ENTRIES lists ${name}, which has no entry.`);
-      addNote(entry, `See [its limits](../../functions/${pattern}/README.md#limits).`);
+      if (!entry) throw new Error(`GUIDE_ENTRIES lists ${name}, which has no entry.`);
+      addNote(entry, `See [its limits](../guides/${guide}.md#limits).`);
     }
   }
 }

@@ -161,7 +161,7 @@ type UndeterminedAlgorithm<Algorithm> = { algorithm: Algorithm } & ("quota" exte
 
 /** A limit per window. Prefer `gcra`, which refills one unit at a time. */
 export interface RateRule {
-  /** See `functions/rate-limiting/README.md#choose-an-algorithm`. */
+  /** See `docs/guides/rate-limiting.md#choose-an-algorithm`. */
   algorithm: "gcra" | "fixed-window" | "sliding-window" | "token-bucket";
   /** Units allowed per window. 0 rejects everything and `Infinity` allows everything, without counting. */
   limit: number;
