@@ -1,15 +1,17 @@
 /** When a store sends its timers, what that costs, and what happens if it cannot. */
-import { describe, inject, it } from "vitest";
-import { useStarted } from "../../../../local/testing/stores/use-test-stores.ts";
+import { describe, it } from "vitest";
+import { useStarted, useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import type { Timer } from "../../../../shared/client/index.ts";
+import { countBilledCommands } from "../../../../shared/redis/billed-commands.ts";
 import { numbers, type StoreEvent, startApp, uniqueName } from "./fixture.ts";
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const SEND = "POST /bloom-sstable/stores/{store}/timers/send";
 
+const stores = useTestStores("redis");
 const app = useStarted(
-  () => startApp({ redis: inject("redis") }),
+  () => startApp({ redis: stores.redis }),
   (started) => started.stop(),
 );
 
@@ -116,6 +118,22 @@ describe("a timer", () => {
     await store.send([{ topic, payload: 1 }]);
     await store.ring();
     expect(await costOf(store.ring)).toEqual({ rows: 5, alarms: 2, redis: 1 });
+  });
+
+  it("takes seven Redis commands if it is sent alone to a quiet topic", async ({ expect }) => {
+    const { store, topic } = await withTimer();
+    const count = async () => countBilledCommands(await stores.direct.info("commandstats"));
+    const commandsOf = async (work: () => Promise<unknown>) => {
+      const before = await count();
+      await work();
+      return (await count()) - before;
+    };
+    await store.kv.topic(topic, { partitions: 1 }).send(0);
+    await store.send([{ topic, payload: 1 }]);
+    await store.send([{ topic, payload: 2 }]);
+    await store.ring();
+    expect(await commandsOf(store.ring)).toBe(7);
+    expect(await store.payloads(topic)).toHaveLength(4);
   });
 
   it("leaves a store that has none as it was", async ({ expect }) => {
