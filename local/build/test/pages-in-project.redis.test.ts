@@ -4,9 +4,7 @@ import { hash } from "node:crypto";
 import { cpSync, globSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
-import { parse } from "jsonc-parser";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { editConfig } from "../../cli/project/config-edit.ts";
 import { ROOT } from "../../command-support/install-location.ts";
 import {
   buildModules,
@@ -27,7 +25,7 @@ let installed: InstalledPackage;
 
 beforeAll(async () => {
   installed = await installPackage(join(import.meta.dirname, "manual"));
-  for (const name of ["wrangler", "vitest", "standardwebhooks", "unstorage"])
+  for (const name of ["wrangler", "vitest", "croner", "standardwebhooks", "unstorage"])
     symlinkSync(join(ROOT, "node_modules", name), join(installed.folder, "node_modules", name));
 });
 afterAll(() => installed?.remove());
@@ -78,24 +76,22 @@ describe("two recipes that each have a topic", () => {
     const [, command = ""] = /^npx edge-kv-patterns init (.*)$/m.exec(SETUP) ?? [];
     await init(...command.split(" "));
 
-    const worker = (recipe: string) => parseExamples(readPage(`recipes/${recipe}.md`))[0]?.code;
+    const worker = (recipe: string, topic: string) =>
+      parseExamples(readPage(`recipes/${recipe}.md`)).find(({ code }) => code.includes(topic))
+        ?.code;
     const imports = 'import { authenticate, runExport, sendReminder } from "./own";\n';
-    const withHandlers = (recipe: string) =>
-      applyDiff(imports + worker(recipe), DIFFS["src/job-status.ts"]);
+    const withHandlers = (recipe: string, topic: string) =>
+      applyDiff(imports + worker(recipe, topic), DIFFS["src/job-status.ts"]);
     write(
       "src/own.ts",
       `export const authenticate = async (_: Request) => ({ id: "ann" });
       export const runExport = async (..._: unknown[]) => ({ state: "done" as const, result: "ann.csv" });
       export const sendReminder = async (reminder: { userId: string }, _: object) => console.log("Reminding " + reminder.userId);`,
     );
-    const check = 'app.use("/orders/guarded", async (c) => c.text("Sign in first", 401));';
-    write("src/job-status.ts", withHandlers("job-status"));
-    const reminders = withHandlers("reschedule-jobs").replace(/^const app/m, "export $&");
-    write("src/reminders.ts", `${reminders}\n${check}\n`);
-    const [, settings = ""] =
-      /^```jsonc\n(.*?)^```$/ms.exec(readPage("recipes/reschedule-jobs.md")) ?? [];
-    const triggers = [{ path: ["triggers"], value: parse(settings).triggers }];
-    edit("wrangler.jsonc", (text) => editConfig({ path: "wrangler.jsonc", text }, triggers) ?? "");
+    const check = '.use("/orders/guarded", async (c) => c.text("Sign in first", 401))';
+    write("src/job-status.ts", withHandlers("job-status", "requested-exports"));
+    const reminders = withHandlers("delayed-jobs", "due-reminders");
+    write("src/reminders.ts", reminders.replace(/^export default .*/m, `$&${check}`));
     const follow = (path: string) => edit(path, (text) => applyDiff(text, DIFFS[path]));
     follow("src/index.ts");
     follow("src/line-streams.ts");
@@ -119,7 +115,6 @@ describe("two recipes that each have a topic", () => {
     expect((await call("POST", "/orders/mug")).status).toBe(200);
     await expect.poll(output, WITHIN).toMatch(/Mailing.*mug/s);
     expect((await call("POST", "/wins/ada")).status).toBe(200);
-    expect(await call("GET", "/cdn-cgi/handler/scheduled")).toMatchObject({ status: 200 });
     expect(output()).not.toMatch(/compatibility flag|ERROR/i);
   });
 });
@@ -190,6 +185,7 @@ it("sells credits to the holders of API keys", async () => {
   expect(output().match(/Warning acme|compatibility flag|ERROR/gi)).toEqual(["Warning acme"]);
 });
 
+const DUE_TIMER = 'import("edge-kv-patterns").DueTimer';
 /** What a reader adds to `topics` for each page. A page that has its own `Register` is not listed. */
 const TOPICS: Readonly<Record<string, string>> = {
   "external-consumers": "videos: { id: string; name: string };",
@@ -205,11 +201,12 @@ const TOPICS: Readonly<Record<string, string>> = {
     '"customer-webhooks": { id: string; customerId: string; endpointId: string; body: string };',
   // biome-ignore lint/suspicious/noTemplateCurlyInString: This is the source of a template literal type.
   "delete-account": "[name: `inbox:${string}`]: { text: string };",
-  "job-status": '"requested-exports": { userId: string; id: string };',
+  "delayed-jobs": `"expired-seats": ${DUE_TIMER}; "due-reminders": ${DUE_TIMER}; "due-digests": ${DUE_TIMER};`,
+  "job-status": `"requested-exports": { userId: string; id: string }; "overdue-exports": ${DUE_TIMER};`,
   "limited-stock": "tickets: { id: string; userId: string };",
-  "prepaid-credits": `"due-holds": { customerId: string; dueAt: number };
+  "prepaid-credits": `"expired-holds": ${DUE_TIMER};
     "low-balances": { customerId: string; idempotencyKey: string };`,
-  "reschedule-jobs": '"due-reminders": { id: string; revision: string };',
+  "weekly-prizes": `"ended-weeks": ${DUE_TIMER};`,
 };
 const NAMES_TOPIC_OR_BOARD = /\.(?:topic|leaderboard)\b|\btopic: |\bconsumers(?:<Env>)?\(/;
 const OWN_TOPICS = /(?<=interface Register \{\s+)topics: \{(.*?)\};(?=\n {2}\})/s;

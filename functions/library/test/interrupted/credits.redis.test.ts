@@ -1,16 +1,11 @@
 /** The recipe "Sell prepaid credits", as it stands on its page, with cut streams, crashes and a restore. */
-import { join } from "node:path";
 import { Response } from "miniflare";
 import { expect, it, onTestFinished } from "vitest";
-import type { BackupOptions } from "../../../../local/cli/backup/backup-folder.ts";
-import { exportAll } from "../../../../local/cli/backup/export-all.ts";
-import { replaceStores } from "../../../../local/cli/backup/replace-stores.ts";
-import { createTempDir } from "../../../../local/testing/temp-dir.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import { replaceOrThrow } from "../../../../shared/testing/program-edits.ts";
 import { type RunningRecipe, useQueueRecipe } from "./use-queue-recipe.ts";
 
-const NAMES = { store: "credits:ann", topic: "due-holds" };
+const NAMES = { store: "credits:ann", topic: "expired-holds" };
 const startRecipe = useQueueRecipe("prepaid-credits.md", NAMES);
 /** Its holds are due so soon that their return races with their settlement. */
 const startHurried = useQueueRecipe("prepaid-credits.md", NAMES, (code) =>
@@ -18,7 +13,6 @@ const startHurried = useQueueRecipe("prepaid-credits.md", NAMES, (code) =>
 );
 
 const HOLD = 100;
-const HOLD_MS = 300_000;
 const STREAMS_MAX = 3;
 const SEEDS = [1, 2];
 const RECOVERY = { timeout: 90_000, interval: 200 };
@@ -77,22 +71,13 @@ async function audit(app: RunningRecipe, user = "ann") {
   return { balance, held, spent };
 }
 
-/** Waits until every message, delayed or not, has been handled. */
+/** Waits until no hold is left, and every message has been handled. It makes no request as a customer. */
 async function drain(app: RunningRecipe, users = ["ann"]): Promise<void> {
-  for (const name of ["due-holds", "low-balances"]) {
-    for (const user of users) await app.untilSent(`credits:${user}`);
-    const unhandled = async () => {
-      const stats = await app.kv.topic(name).stats().catch(emptyIfMissing);
-      const [{ lag, pending } = { lag: stats.length, pending: 0 }] = stats.groups;
-      return stats.delayed + lag + pending;
-    };
-    await expect.poll(unhandled, RECOVERY).toBe(0);
+  for (const user of users) {
+    await expect.poll(() => audit(app, user), RECOVERY).toMatchObject({ held: 0 });
+    await app.untilSent(`credits:${user}`);
   }
-}
-
-function emptyIfMissing(error: { status?: number }) {
-  if (error.status !== 404) throw error;
-  return { length: 0, delayed: 0, groups: [] };
+  for (const topic of ["expired-holds", "low-balances"]) await app.settle(topic);
 }
 
 /** Lets this many steps take effect, of any request or handler, then kills the runtime and restarts it. */
@@ -104,19 +89,6 @@ async function crashAfterSteps(app: RunningRecipe, count: number, action = () =>
   await app.kill();
   app.onStep = () => {};
   await app.start();
-}
-
-function backupOf(app: RunningRecipe): BackupOptions {
-  return {
-    file: join(createTempDir(), "backup"),
-    copy: "recipe",
-    clientOf: () => app.kv,
-    tenants: ["main"],
-    patterns: ["bloom-sstable"],
-    signal: new AbortController().signal,
-    log() {},
-    onProgress() {},
-  };
 }
 
 /** Starts streams that wait in their first chunk, until the returned function lets them finish. */
@@ -173,19 +145,15 @@ it.for(SEEDS)("always adds up to what was paid, with seed %i", async (seed) => {
     for (let kill = 0; kill < 3; kill++) await crashAfterSteps(app, 20 + below(100));
   };
 
-  const backup = backupOf(app);
+  let restore = async (): Promise<unknown> => expect.unreachable();
   await underLoad(async () => {
     await expect.poll(() => Math.min(...Object.values(seen)), RECOVERY).toBeGreaterThan(0);
-    await exportAll(backup);
+    restore = await app.backUp();
     await crashRepeatedly();
   });
   await drain(app, users);
-  expect(await Promise.all(users.map((user) => audit(app, user)))).toMatchObject([
-    { held: 0 },
-    { held: 0 },
-  ]);
-  await replaceStores(backup, async () => true);
-  // The backup's holds have no messages anymore, so only these requests can return them.
+  await restore();
+  await drain(app, users);
   await underLoad(crashRepeatedly);
 
   for (const payment of [...payments, ...payments.toReversed()]) await pay(app, payment);
@@ -199,14 +167,14 @@ it.for(SEEDS)("always adds up to what was paid, with seed %i", async (seed) => {
 
 it("settles or returns a hold, and warns once, after a crash at each step", async () => {
   const app = await start();
-  // A request holds, calls the model twice, settles and warns. Its hold's handler then takes three steps.
+  // A request reads and holds, calls the model twice, and reads and settles. Its timer's handler reads and returns.
   const crashes = [
-    [1, 1],
-    [2, 2],
-    [3, 3],
-    [4, 2],
-    [4, 3],
-    [5, 1],
+    [1, 0],
+    [2, 1],
+    [3, 2],
+    [4, 1],
+    [5, 2],
+    [6, 0],
   ] as const;
   const users = crashes.map((_, at) => `user-${at}`);
   for (const [at, [inRequest, inHandler]] of crashes.entries()) {
@@ -214,17 +182,14 @@ it("settles or returns a hold, and warns once, after a crash at each step", asyn
     await pay(app, { id: "pay-1", customerId: user, credits: 520 });
     await crashAfterSteps(app, inRequest, () => void ask(app, [30], user).catch(() => {}));
     await audit(app, user);
-    await app.untilSent(`credits:${user}`);
-    const { messages } = await app.topic.delayed();
-    expect(messages).toHaveLength(1);
-    await crashAfterSteps(app, inHandler, () => {
-      for (const message of messages) app.topic.deliverNow(message).catch(() => {});
-    });
+    const sendTimer = () => app.sendTimers({}, `credits:${user}`);
+    if (inHandler === 0) expect(await sendTimer()).toBe(0);
+    else await crashAfterSteps(app, inHandler, () => void sendTimer().catch(() => {}));
     await drain(app, [user]);
-    const spent = inRequest < 4 ? 0 : 30;
+    const spent = inRequest < 6 ? 0 : 30;
     expect(await audit(app, user)).toEqual({ balance: 520 - spent, held: 0, spent });
   }
-  expect(emails(app)).toEqual(users.slice(3).map((user) => `low-balance:${user}:520`));
+  expect(emails(app)).toEqual(users.slice(5).map((user) => `low-balance:${user}:520`));
 });
 
 it("charges what an answer has used, but never more than its hold", async () => {
@@ -254,7 +219,7 @@ it("settles a hold at once if the customer leaves while it is being placed", asy
   const app = await start();
   await pay(app, { id: "pay-1", credits: 1_000 });
   const isHeld = new Promise<void>((resolve) =>
-    app.pauseAfter("store.batch", () => {
+    app.pauseAfter("store.transaction", () => {
       resolve();
       return hasLeft;
     }),
@@ -287,19 +252,25 @@ it("limits streams and spending, and warns once for each top-up", async () => {
   expect(app.received.filter(({ url }) => url.includes("mail"))).toHaveLength(2);
 });
 
-it("returns restored holds, whose messages are gone, to a customer whom they block", async () => {
+it("returns restored holds by their timers, before the customer's next request", async () => {
   const app = await start();
   await pay(app, { id: "pay-1", credits: 1_000 });
-  app.now = Date.now();
-  const backup = backupOf(app);
   const finish = await stall(app, STREAMS_MAX);
-  await exportAll(backup);
+  const restore = await app.backUp();
   await finish();
-  await replaceStores(backup, async () => true);
-  expect((await ask(app, [1])).status).toBe(429);
+  await restore();
   expect(await audit(app)).toEqual({ balance: 700, held: 300, spent: 0 });
 
-  app.now += HOLD_MS;
-  expect([(await ask(app, [1])).status, (await ask(app, [1])).status]).toEqual([429, 200]);
-  expect(await audit(app)).toEqual({ balance: 999, held: 0, spent: 1 });
+  await app.runTimers({ until: Date.now() + 300_000 });
+  expect(await audit(app)).toEqual({ balance: 1_000, held: 0, spent: 0 });
+  expect((await ask(app, [1])).status).toBe(200);
+});
+
+it("ignores a timer's message that arrives after the settlement", async () => {
+  const app = await start();
+  await pay(app, { id: "pay-1", credits: 1_000 });
+  const finish = await stall(app, 1);
+  app.pauseAfter("store.read", finish);
+  await app.runTimers();
+  expect(await audit(app)).toEqual({ balance: 960, held: 0, spent: 40 });
 });

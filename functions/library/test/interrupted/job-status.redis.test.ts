@@ -44,6 +44,11 @@ async function poll(app: RunningRecipe, { userId, id }: JobRef): Promise<Status>
   return status === 200 ? JSON.parse(text) : { state: `HTTP ${status}` };
 }
 
+async function passDeadlines(app: RunningRecipe, until = app.now + DEADLINE_MS): Promise<void> {
+  await app.sendTimers({ until });
+  await app.settle("overdue-exports");
+}
+
 /** Requests an export, and holds its handler after this step until `resume` is called. */
 async function holdAfter(app: RunningRecipe, step: string) {
   let resume: (() => void) | undefined;
@@ -62,7 +67,7 @@ it("finishes every job for good, through ten kills under load and a late redeliv
   await expect
     .poll(() => Promise.all(accepted.slice(3).map((job) => poll(app, job))))
     .toMatchObject([{ state: "done" }, NO_DATA, GAVE_UP]);
-  const steps = ["fetch", "store.update", "store.batch"];
+  const steps = ["fetch", "store.read", "store.transaction"];
   for (let kill = 0; kill < KILLS; kill++) {
     await Promise.all(accepted.map(watch));
     await app.crashAfter(`${steps[kill % steps.length]}`, () =>
@@ -88,7 +93,7 @@ it("finishes every job for good, through ten kills under load and a late redeliv
   const resultsOf = ({ id }: JobRef) =>
     app.received.flatMap(({ body }, at) => (body === id ? [done(at + 1)] : []));
   const outcomes = new Map<string, Status>();
-  app.now += 2 * DEADLINE_MS;
+  await passDeadlines(app);
   for (const job of jobs) {
     outcomes.set(job.id, await poll(app, job));
     // Crashes can use up a healthy job's deliveries, and make it miss `onDeadLetter`.
@@ -152,21 +157,20 @@ it("outlasts an outage of five minutes", async () => {
 
 it("keeps the first outcome when a slow run is overtaken", async () => {
   const app = await start();
-  const { job, resume } = await holdAfter(app, "store.update");
+  const { job, resume } = await holdAfter(app, "fetch");
   await app.topic.send(job);
-  await expect.poll(() => poll(app, job)).toEqual(done(1));
+  await expect.poll(() => poll(app, job)).toEqual(done(2));
   await resume();
   await app.settle();
-  expect(app.received).toHaveLength(2);
-  expect(await poll(app, job)).toEqual(done(1));
+  expect(await poll(app, job)).toEqual(done(2));
 });
 
 it("fails a job that is stuck at its deadline, even if it finishes later", async () => {
   const app = await start();
   const { job, resume } = await holdAfter(app, "fetch");
-  app.now += DEADLINE_MS;
+  await passDeadlines(app, app.now + DEADLINE_MS - 1);
   expect(await poll(app, job)).toMatchObject({ state: "running" });
-  app.now += 1;
+  await passDeadlines(app);
   expect(await poll(app, job)).toEqual(TOO_LONG);
   await resume();
   await app.settle();
@@ -180,15 +184,30 @@ it("fails a job whose message never arrives", async () => {
   await app.topic.group("exporter").pause();
   const job = await request(app);
   expect(await poll(app, job)).toEqual({ state: "queued" });
-  app.now += 2 * DEADLINE_MS;
+  await passDeadlines(app);
   expect(await poll(app, job)).toEqual(TOO_LONG);
 });
 
-it("returns the result of a job that finishes while a poll is about to fail it", async () => {
+it("cancels the deadline of a finished job, and fails a restored one that was running", async () => {
   const app = await start();
   const { job, resume } = await holdAfter(app, "fetch");
-  app.now += 2 * DEADLINE_MS;
-  app.pauseAfter("store.get", () => resume().then(() => app.settle()));
+  const restore = await app.backUp();
+  await resume();
+  await app.settle();
+  expect(await app.sendTimers()).toBe(0);
+  await restore();
+  await passDeadlines(app);
+  expect([await poll(app, job), await app.sendTimers({ key: `ann/${job.id}` })]).toEqual([
+    TOO_LONG,
+    0,
+  ]);
+});
+
+it("returns the result of a job that finishes while its timer is about to fail it", async () => {
+  const app = await start();
+  const { job, resume } = await holdAfter(app, "fetch");
+  app.pauseAfter("store.read", () => resume().then(() => app.settle()));
+  await passDeadlines(app);
   expect(await poll(app, job)).toEqual(done(1));
 });
 

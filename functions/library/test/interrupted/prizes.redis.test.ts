@@ -1,137 +1,127 @@
-/** The recipe "Pay weekly prizes", as it stands on its page, stopped or paused after each step in turn. */
-import { expect, inject, it } from "vitest";
-import { useRecipe } from "./use-recipe.ts";
+/** The recipe "Pay weekly prizes", as it stands on its page, killed or overtaken after each step. */
+import { expect, it } from "vitest";
+import { type RunningRecipe, useQueueRecipe } from "./use-queue-recipe.ts";
 
-const MINUTE_MS = 60_000;
-const WEEK_ENDS_AT = Date.parse("2026-03-09T00:00Z");
-const DUE_AT = WEEK_ENDS_AT + 60 * MINUTE_MS;
+const start = useQueueRecipe("weekly-prizes.md", { store: "prizes", topic: "ended-weeks" });
+
+const HOUR_MS = 3_600_000;
+const WEEK_MS = 168 * HOUR_MS;
+const FIRST_MONDAY = Date.UTC(1970, 0, 5);
+/** Next week's, so that no timer falls due by itself. */
+const MONDAY = FIRST_MONDAY + Math.ceil((Date.now() - FIRST_MONDAY) / WEEK_MS) * WEEK_MS;
+const WEEK_ENDS_AT = MONDAY + WEEK_MS;
 const STEPS = [
-  "list",
-  "batch",
-  "get",
-  "top",
-  "set",
-  "batch",
-  "batch",
-  "batch",
-  "destroy",
-  "delete",
+  "store.entry",
+  "board.top",
+  "store.read",
+  "store.transaction",
+  "board.destroy",
+  "store.delete",
 ];
 const ON_TIME = { ann: 100, bob: 50, cid: 25 };
 const WITH_LATE = { late: 100, ann: 50, bob: 25 };
 
-const cron = (minutes = 0) => `/cron?at=${DUE_AT + minutes * MINUTE_MS}`;
-const meanwhile = (...paths: string[]) =>
-  paths.map((path) => `meanwhile=${encodeURIComponent(path)}`).join("&");
-
-const { post, state, values } = useRecipe("weekly-prizes.md", inject("workerBindings"));
-
 /** A league with players of its own, and a name that is stored escaped. */
-function league(id: number) {
+function league(app: RunningRecipe, id = 0) {
   const name = `Süd ${id}`;
-  const board = `league:${name}:2026-03-02`;
-  const score = (player: string, points: number, endedAtMs = WEEK_ENDS_AT - 1) =>
-    `/scores?game=${JSON.stringify({ league: name, userId: `${id}/${player}`, score: points, endedAtMs })}`;
+  const board = `league:${name}:${new Date(MONDAY).toISOString().slice(0, 10)}`;
+  async function score(player: string, points: number, endedAtMs = WEEK_ENDS_AT - 1) {
+    const body = JSON.stringify({
+      league: name,
+      userId: `${id}/${player}`,
+      score: points,
+      endedAtMs,
+    });
+    expect(await app.call("POST", "/scores", { body })).toMatchObject({ status: 200 });
+  }
   async function coins() {
-    const wallets = (await state()).items.filter(({ key }) => key.startsWith(`coins:${id}/`));
-    return Object.fromEntries(wallets.map(({ key, value }) => [key.split("/")[1], value]));
+    const { items } = await app.store.list({ prefix: `coins:${id}/` });
+    return Object.fromEntries(items.map(({ key, value }) => [key.split("/")[1], value]));
   }
   async function play() {
-    for (const [points, player] of ["dee", "cid", "bob", "ann"].entries()) {
-      expect(await post(score(player, points))).toBe(200);
-    }
-    expect(await post(`/board?name=${board}`)).toBe(4);
+    for (const [points, player] of ["dee", "cid", "bob", "ann"].entries())
+      await score(player, points);
   }
   async function expectSettled(prizes: object) {
+    await app.settle();
+    await app.runTimers();
     expect(await coins()).toEqual(prizes);
-    expect(await post(`/board?name=${board}`)).toBe("no_such_board");
-    expect(await values("due:")).toEqual([]);
+    await expect(app.kv.leaderboard(board).top()).rejects.toMatchObject({ code: "no_such_board" });
+    expect((await app.store.list({ prefix: "due:" })).items).toEqual([]);
   }
   return { board, score, coins, play, expectSettled };
 }
 
-it.for(["no score", "a better score"])(
-  "pays once, wherever the Worker dies, if %s arrives next",
-  { tags: "exhaustive" },
-  async (next) => {
-    const hasLateScore = next !== "no score";
-    for (const [index, last] of [...STEPS, 200].entries()) {
-      const { play, score, expectSettled } = league(index);
-      await play();
-      expect(await post(`${cron()}&steps=${index + 1}`)).toBe(last);
-      if (hasLateScore) expect(await post(score("late", 9))).toBe(200);
-      await Promise.all([post(cron()), post(cron())]);
-      await post(cron(1));
-      await expectSettled(hasLateScore && index < STEPS.indexOf("set") ? WITH_LATE : ON_TIME);
-    }
-  },
-);
+it.for(STEPS)("pays once if the Worker dies after %s, and a better score follows", async (step) => {
+  const app = await start();
+  const { play, score, expectSettled } = league(app);
+  await play();
+  await app.crashAfter(step, () => app.sendTimers());
+  await expectSettled(ON_TIME);
+  await score("late", 9);
+  await expectSettled(ON_TIME);
+});
 
 it.for(["a score", "a score and a second run"])(
   "pays once, wherever a run is overtaken by %s",
-  { tags: "exhaustive" },
   async (others) => {
+    const app = await start();
     const hasSecondRun = others !== "a score";
-    for (const [index, last] of STEPS.entries()) {
-      const { play, score, expectSettled } = league(index);
+    for (const [index, step] of STEPS.entries()) {
+      const { board, play, score, expectSettled } = league(app, index);
       await play();
-      const paths = [score("late", 9), ...(hasSecondRun ? [cron(1)] : [])];
-      expect(await post(`${cron()}&steps=${index + 1}&${meanwhile(...paths)}`)).toBe(last);
-      await post(cron(2));
-      await expectSettled(
-        index < STEPS.indexOf(hasSecondRun ? "set" : "top") ? WITH_LATE : ON_TIME,
-      );
+      app.pauseAfter(step, async () => {
+        await score("late", 9);
+        if (!hasSecondRun) return;
+        await app.sendTimers({ key: `due:${board}` });
+        await expect.poll(() => app.store.get(`due:${board}`)).toBeNull();
+      });
+      await app.sendTimers();
+      const isInTime = index < STEPS.indexOf(hasSecondRun ? "store.transaction" : "board.top");
+      await expectSettled(isInTime ? WITH_LATE : ON_TIME);
     }
   },
 );
 
-it("pays for an interrupted score that is retried, and deletes the board that a late one recreates", async () => {
-  for (const [index, last] of ["submit", "set"].entries()) {
-    const { score, expectSettled } = league(index);
-    expect(await post(`${score("ann", 1)}&steps=${index + 1}`)).toBe(last);
-    await post(cron());
-    expect(await post(score("ann", 1))).toBe(200);
-    await post(cron(1));
-    expect(await post(`${score("late", 9)}&steps=${index + 1}&${meanwhile(cron(2))}`)).toBe(last);
-    await post(cron(3));
+it.for(["board.submit", "store.set"])(
+  "pays for a score that is retried after a crash at %s",
+  async (step) => {
+    const app = await start();
+    const { score, expectSettled } = league(app);
+    await app.crashAfter(step, () => score("ann", 1));
+    await score("ann", 1);
     await expectSettled({ ann: 100 });
-  }
-});
+  },
+);
 
-it("ends each week by the trigger's time, an hour after Monday begins", async () => {
-  const { score, coins, expectSettled } = league(0);
-  await post(score("ann", 1));
-  await post(score("bob", 2, WEEK_ENDS_AT));
-  await post(score("ann", 1, WEEK_ENDS_AT));
-  await post(cron(-1));
+it("ends each week an hour after Monday begins", async () => {
+  const app = await start();
+  const { score, coins, expectSettled } = league(app);
+  await score("ann", 1);
+  await score("bob", 2, WEEK_ENDS_AT);
+  await score("ann", 1, WEEK_ENDS_AT);
+  await app.runTimers({ until: WEEK_ENDS_AT + HOUR_MS - 1 });
   expect(await coins()).toEqual({});
-  await post(cron());
+  await app.runTimers({ until: WEEK_ENDS_AT + HOUR_MS });
   expect(await coins()).toEqual({ ann: 100 });
-  await post(cron(30 * 24 * 60));
   await expectSettled({ ann: 150, bob: 100 });
 });
 
-it("logs 20 lost boards, reaches the league behind them, and pays one that is restored", async () => {
-  for (let id = 10; id < 30; id += 1) {
-    const { board } = league(id);
-    await post(`/set?key=due:${DUE_AT}:${board}&to="${board}"`);
-  }
-  await league(30).play();
-  await post(cron(1));
-  expect((await state()).errors).toHaveLength(20);
-  expect(await league(30).coins()).toEqual({});
-  await league(10).play();
-  await post(cron(2));
-  expect([await league(30).coins(), await league(10).coins()]).toEqual([ON_TIME, ON_TIME]);
-});
+it("retries a league whose board is lost or whose payment fails, and pays the others", async () => {
+  const app = await start();
+  const [lost, frozen, healthy] = [league(app, 0), league(app, 1), league(app, 2)];
+  for (const { play } of [lost, frozen, healthy]) await play();
+  await app.kv.leaderboard(lost.board).destroy();
+  await app.store.set("coins:1/bob", "frozen");
+  await app.sendTimers();
+  const group = app.topic.group("payer");
+  const failed = async () => (await group.inFlight()).messages.filter(({ lastError }) => lastError);
+  await expect.poll(failed).toHaveLength(2);
+  await expect.poll(healthy.coins).toEqual(ON_TIME);
+  expect([await lost.coins(), await frozen.coins()]).toEqual([{}, { bob: "frozen" }]);
 
-it("retries a payment that failed", async () => {
-  const { play, coins, expectSettled } = league(0);
-  await play();
-  await post(`/set?key=coins:0/bob&to="frozen"`);
-  await post(cron());
-  expect(await coins()).toEqual({ ann: 100, bob: "frozen" });
-  await post("/set?key=coins:0/bob&to=0");
-  await post(cron(1));
-  await expectSettled(ON_TIME);
+  await app.kv.leaderboard(lost.board, { mode: "best" }).submit("0/ann", 1);
+  await app.store.set("coins:1/bob", 0);
+  await lost.expectSettled({ ann: 100 });
+  await frozen.expectSettled(ON_TIME);
 });

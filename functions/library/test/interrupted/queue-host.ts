@@ -9,7 +9,7 @@ import {
   PermanentError,
   consumers as realConsumers,
 } from "../../../line-streams/consumers/index.ts";
-import { patterns as realPatterns } from "../../index.ts";
+import { patterns as realPatterns, type Store } from "../../index.ts";
 
 export { PermanentError, RetryAfterError } from "../../../line-streams/consumers/index.ts";
 export { KvError } from "../../index.ts";
@@ -40,13 +40,22 @@ function inSteps<Target extends object>(kind: string, target: Target): Target {
   });
 }
 
+/** A transaction is two steps: `store.read` ends when its function has returned, and `store.transaction` after its commit. */
+function withReadStep(store: Store): Store {
+  const transaction: Store["transaction"] = (work, ...options) =>
+    store.transaction((tx) => step("store.read", Promise.resolve(work(tx))), ...options);
+  return { ...store, transaction };
+}
+
 export const patternsOf = () => patterns;
 
 function patterns(bindings: object) {
   const kv = realPatterns(bindings, { deadlineMs: 30_000 });
   return {
-    store: (name: string) => inSteps("store", kv.store(name)),
+    store: (name: string) => inSteps("store", withReadStep(kv.store(name))),
     topic: (name: string) => inSteps("topic", kv.topic(name)),
+    leaderboard: (...args: Parameters<typeof kv.leaderboard>) =>
+      inSteps("board", kv.leaderboard(...args)),
   };
 }
 
@@ -54,7 +63,7 @@ function patterns(bindings: object) {
 export function consumers(handlers: Handlers<object>) {
   for (const topic of Object.values(handlers))
     for (const [name, group] of Object.entries(topic)) {
-      if (!["sender", "exporter", "releaser"].includes(name)) continue;
+      if (!["sender", "exporter", "releaser", "payer", "watchdog"].includes(name)) continue;
       const options = typeof group === "function" ? { handle: group } : Object(group);
       Object.assign(topic, { [name]: { ...options, visibilityMs: 5_000 } });
     }
@@ -144,6 +153,8 @@ export const emailLowBalance = (warning: { customerId: string; idempotencyKey: s
   emailTicket({ id: warning.idempotencyKey, userId: warning.customerId });
 
 export const verifyPayment = (request: Request) => request.json();
+
+export const verifyGame = (request: Request) => request.json();
 
 export const authenticate = ({ headers }: Request) => ({ id: headers.get("User") });
 

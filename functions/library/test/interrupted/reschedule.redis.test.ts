@@ -2,106 +2,85 @@
 import { expect, it } from "vitest";
 import { type RunningRecipe, useQueueRecipe } from "./use-queue-recipe.ts";
 
-const start = useQueueRecipe("reschedule-jobs.md", { store: "schedule", topic: "due-reminders" });
+const start = useQueueRecipe("delayed-jobs.md", { store: "reminders", topic: "due-reminders" });
+
+const inDays = (days: number) => Date.now() + days * 86_400_000;
 
 async function schedule(app: RunningRecipe, body: string, days = 1): Promise<void> {
-  const at = new Date(Date.now() + days * 86_400_000).toISOString();
-  expect(await app.call("PUT", `/reminders/dentist?at=${at}`, { body })).toMatchObject({
-    status: 202,
-  });
+  const at = new Date(inDays(days)).toISOString();
+  const { status } = await app.call("PUT", `/reminders/dentist?at=${at}`, { body });
+  expect(status).toBe(202);
 }
 
-async function deliverDelayed(app: RunningRecipe): Promise<void> {
-  for (const message of (await app.topic.delayed()).messages) await app.topic.deliverNow(message);
-}
+const cancel = (app: RunningRecipe) => app.call("DELETE", "/reminders/dentist");
+const sent = ({ received }: RunningRecipe) => received.map(({ body }) => body);
 
-/** Runs all messages without their delays, and returns the reminders that were sent. */
+/** Runs the remaining jobs without waiting, and returns the reminders that were sent. */
 async function finish(app: RunningRecipe): Promise<string[]> {
-  await app.settle();
-  await deliverDelayed(app);
-  await app.settle();
+  await app.runTimers();
   expect((await app.store.list()).items).toEqual([]);
-  expect((await app.topic.group("sender").deadLetters()).deadLetters).toEqual([]);
-  return app.received.map(({ body }) => body);
+  return sent(app);
 }
 
-it.for([
-  ["store.get", "old"],
-  ["store.batch", "new"],
-  ["topic.send", "new"],
-  ["topic.cancel", "new"],
-  ["store.delete", "new"],
-] as const)("a change that crashes after %s leaves only the %s job", async ([step, winner]) => {
+it("a moved job runs only at its new time, even if its old message was already sent", async () => {
   const app = await start();
   await schedule(app, "old");
-  await app.crashAfter(step, () => schedule(app, "new", 2));
-  await app.settle();
-  expect((await app.topic.delayed()).messages).toHaveLength(1);
-  expect(await finish(app)).toEqual([winner]);
-});
-
-it.for(["store.batch", "topic.send"])(
-  "a row left by a crash after %s does not undo a later change",
-  async (step) => {
-    const app = await start();
-    await app.crashAfter(step, () => schedule(app, "old"));
-    await schedule(app, "new", 2);
-    await app.settle();
-    // The old revision's message, if any, must not run the job a day early.
-    for (const message of (await app.topic.delayed()).messages.slice(0, -1))
-      await app.topic.deliverNow(message);
-    await app.settle();
-    expect(app.received).toEqual([]);
-    expect(await finish(app)).toEqual(["new"]);
-  },
-);
-
-it.for([
-  ["store.entry", ["job"]],
-  ["fetch", ["job", "job"]],
-  ["store.delete", ["job"]],
-] as const)(
-  "the redelivery after a crash at %s makes it %j, under one key",
-  async ([step, sent]) => {
-    const app = await start();
-    await schedule(app, "job");
-    await app.crashAfter(step, () => deliverDelayed(app));
-    expect(await finish(app)).toEqual(sent);
-    expect(new Set(app.received.map(({ headers }) => headers["key"])).size).toBe(1);
-  },
-);
-
-it("a job that is rescheduled while it runs keeps its new revision", async () => {
-  const app = await start();
-  await schedule(app, "old");
-  app.pauseAfter("fetch", () => schedule(app, "new"));
-  await deliverDelayed(app);
-  await expect.poll(async () => (await app.topic.delayed()).messages).toHaveLength(1);
-  expect(await finish(app)).toEqual(["old", "new"]);
-});
-
-it("of two overlapping changes, the later batch wins", async () => {
-  const app = await start();
-  app.pauseAfter("store.get", () => schedule(app, "fast"));
-  await schedule(app, "slow");
-  expect(await finish(app)).toEqual(["slow"]);
+  const old = await app.store.get<{ dueAt: number }>("ann/dentist");
+  await app.crashAfter("store.set", () => schedule(app, "new", 3));
+  await app.topic.send({ store: "reminders", key: "ann/dentist", at: old?.dueAt });
+  await app.runTimers({ until: inDays(2) });
+  expect(sent(app)).toEqual([]);
+  expect(await finish(app)).toEqual(["new"]);
 });
 
 it.for([
   ["store.get", ["job"]],
-  ["store.delete", []],
-] as const)("a cancellation that crashes after %s sends %j", async ([step, sent]) => {
+  ["fetch", ["job", "job"]],
+  ["store.read", ["job", "job"]],
+  ["store.transaction", ["job"]],
+] as const)(
+  "the redelivery after a crash at %s makes it %j, under one key",
+  async ([step, runs]) => {
+    const app = await start();
+    await schedule(app, "job");
+    await app.crashAfter(step, () => app.sendTimers());
+    expect(await finish(app)).toEqual(runs);
+    expect(new Set(app.received.map(({ headers }) => headers["key"])).size).toBe(1);
+  },
+);
+
+it.for(["fetch", "store.read"])(
+  "a job that is moved after its run's %s runs again",
+  async (step) => {
+    const app = await start();
+    await schedule(app, "old");
+    app.pauseAfter(step, () => schedule(app, "new", 2));
+    await app.runTimers();
+    expect(await finish(app)).toEqual(["old", "new"]);
+    expect(new Set(app.received.map(({ headers }) => headers["key"])).size).toBe(2);
+  },
+);
+
+it("a job whose message is lost runs when its timer repeats, and so does a restored one", async () => {
   const app = await start();
   await schedule(app, "job");
-  await app.crashAfter(step, () => app.call("DELETE", "/reminders/dentist"));
-  expect(await finish(app)).toEqual(sent);
+  const restore = await app.backUp();
+  await app.topic.send({ store: "reminders", key: "none", at: 0 });
+  await app.settle();
+  await app.topic.group("sender").pause();
+  await app.sendTimers();
+  await app.untilSent();
+  await app.topic.destroy();
+  await app.runTimers({ key: "ann/dentist" });
+  expect(await finish(app)).toEqual(["job"]);
+  await restore();
+  expect(await finish(app)).toEqual(["job", "job"]);
 });
 
 it("a canceled job does not run, and an invalid time stores nothing", async () => {
   const app = await start();
   await schedule(app, "job");
-  await app.call("DELETE", "/reminders/dentist");
-  expect((await app.topic.delayed()).messages).toEqual([]);
+  await cancel(app);
   for (const at of ["", "soon", "9999-01-01"])
     expect(await app.call("PUT", `/reminders/other?at=${at}`)).toMatchObject({ status: 400 });
   expect(await finish(app)).toEqual([]);

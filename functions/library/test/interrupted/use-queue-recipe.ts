@@ -5,6 +5,9 @@ import { join } from "node:path";
 import { transform } from "esbuild";
 import { type Miniflare, type Request, Response } from "miniflare";
 import { beforeAll, expect, inject, onTestFinished } from "vitest";
+import type { BackupOptions } from "../../../../local/cli/backup/backup-folder.ts";
+import { exportAll } from "../../../../local/cli/backup/export-all.ts";
+import { replaceStores } from "../../../../local/cli/backup/replace-stores.ts";
 import { ROOT } from "../../../../local/command-support/install-location.ts";
 import { parseExamples } from "../../../../local/testing/pages/page-examples.ts";
 import { bundleSource } from "../../../../local/testing/processes/bundle-source.ts";
@@ -18,30 +21,30 @@ const RECOVERY = { timeout: 90_000, interval: 200 };
 
 interface Names {
   readonly store: string;
-  /** Omitted if the recipe has no consumers. */
-  readonly topic?: string;
+  /** It also selects the example, if the page has several. */
+  readonly topic: string;
 }
 
 /** Returns a function that starts the recipe for one test, with empty stores. */
 export function useQueueRecipe(page: string, names: Names, edit = (code: string) => code) {
   let code: string;
   beforeAll(async () => {
-    const [example] = parseExamples(readFileSync(join(ROOT, "docs/recipes", page), "utf8"));
+    const examples = parseExamples(readFileSync(join(ROOT, "docs/recipes", page), "utf8"));
+    const example = examples.find((each) => each.code.includes(names.topic));
     const source = `${edit(example?.code ?? "").replace("export default", "const recipe =")}
       import { withTooling } from "../../../tooling/index.ts";
       import { lineStreams as topics } from "../../../line-streams/index.ts";
+      import { leaderboard as boards } from "../../../leaderboard/index.ts";
       import { AbortSignal, RecipeDate as Date, fetch, scheduler, setClock } from "./queue-host.ts";
       import { authenticate, emailTicket, runExport, sendDigest, sendReminder } from "./queue-host.ts";
-      import { askModel, callAndLeave, emailLowBalance, verifyPayment } from "./queue-host.ts";
+      import { askModel, callAndLeave, emailLowBalance, verifyGame, verifyPayment } from "./queue-host.ts";
       export default withTooling({
         async fetch(request, env, ctx) {
           setClock(request);
           if (request.url.endsWith("?leaves")) return callAndLeave(request, ctx.exports.default);
-          if (!request.url.endsWith("/cron")) return recipe.fetch(request, env, ctx);
-          await recipe.scheduled?.({}, env);
-          return new Response();
+          return request.url.endsWith("/clock") ? new Response() : recipe.fetch(request, env, ctx);
         },
-      }, { patterns: [bloomSstable, topics] });`.replace(
+      }, { patterns: [bloomSstable, topics, boards] });`.replace(
       /"edge-kv-patterns(?:\/consumers)?"/g,
       '"./queue-host.ts"',
     );
@@ -97,9 +100,7 @@ export class RunningRecipe {
       },
       durableObjects: {
         SSTABLE_STORE: { className: "SstableStore", useSQLite: true },
-        ...(this.#names.topic && {
-          STREAM_MONITOR: { className: "StreamMonitor", useSQLite: true },
-        }),
+        STREAM_MONITOR: { className: "StreamMonitor", useSQLite: true },
       },
       serviceBindings: {
         STEPS: async ({ url }: Request) => {
@@ -146,7 +147,7 @@ export class RunningRecipe {
   }
 
   get topic() {
-    return this.kv.topic(this.#names.topic ?? expect.unreachable("The recipe has no topic."));
+    return this.kv.topic(this.#names.topic);
   }
 
   /** Returns as soon as the response has begun. */
@@ -181,13 +182,51 @@ export class RunningRecipe {
     await expect.poll(async () => (await stats()).data?.outbox, RECOVERY).toEqual([]);
   }
 
-  /** Fires the cron trigger if there is one, and waits until every message that is due has been handled. */
-  async settle(): Promise<void> {
-    expect(await this.call("POST", "/cron")).toMatchObject({ status: 200 });
-    expect((await this.store.list({ prefix: "outbox:" })).items).toEqual([]);
-    await this.untilSent();
-    await expect
-      .poll(async () => (await this.topic.stats()).groups, RECOVERY)
-      .toMatchObject([{ lag: 0, pending: 0 }]);
+  /** Sends the timers that were never sent, up to `until`, or repeats the timer of `key`. Returns how many it sent. */
+  async sendTimers(body: { until?: number; key?: string } = {}, store = this.#names.store) {
+    await this.call("POST", "/clock");
+    const path = { store: await storedName(store) };
+    const route = "POST /bloom-sstable/stores/{store}/timers/send";
+    const { data, error } = await this.kv.request(route, { path, body });
+    expect(error).toBeFalsy();
+    return data?.sent;
   }
+
+  /** Waits until every message of the topic that is due has been handled. */
+  async settle(name = this.#names.topic): Promise<void> {
+    await this.untilSent();
+    const unhandled = async () => {
+      const stats = await this.kv.topic(name).stats().catch(emptyIfMissing);
+      const [{ lag, pending } = { lag: stats.length, pending: 0 }] = stats.groups;
+      return lag + pending;
+    };
+    await expect.poll(unhandled, RECOVERY).toBe(0);
+  }
+
+  /** Sends timers as `sendTimers` does, and waits until they have been handled. */
+  async runTimers(body: { until?: number; key?: string } = {}): Promise<void> {
+    await this.sendTimers(body);
+    await this.settle();
+  }
+
+  /** Backs up the stores, and returns a function that rolls them back to that backup. */
+  async backUp(): Promise<() => Promise<unknown>> {
+    const options: BackupOptions = {
+      file: join(createTempDir(), "backup"),
+      copy: "recipe",
+      clientOf: () => this.kv,
+      tenants: ["main"],
+      patterns: ["bloom-sstable"],
+      signal: new AbortController().signal,
+      log() {},
+      onProgress() {},
+    };
+    await exportAll(options);
+    return () => replaceStores(options, async () => true);
+  }
+}
+
+function emptyIfMissing(error: { status?: number }) {
+  if (error.status !== 404) throw error;
+  return { length: 0, groups: [] };
 }
