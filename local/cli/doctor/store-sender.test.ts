@@ -20,6 +20,21 @@ it.for([
     code: [OWNER, "db.batch(operations, { idempotencyKey, send });"],
     grades: ["warning"],
   },
+  ...[
+    'db.set("a", 1, { timer: { topic: "due", at } });',
+    'const timer = { at, topic: "due" }; db.batch([{ put: { key, value, timer } }]);',
+    'db.transaction(async (tx) => { tx.send({ topic: "orders", payload }); });',
+    "db.transaction(t => t.send(message));",
+  ].map((line) => ({ app: `an owner with ${line}`, code: [OWNER, line], grades: ["warning"] })),
+  {
+    app: "an owner with other timers and sends",
+    code: [
+      OWNER,
+      'const timer = setTimeout(f); db.set("a", 1, { timer: null });',
+      "db.transaction((tx) => tx.get(a)); socket.send(b);",
+    ],
+    grades: [],
+  },
   { app: "an owner with consumers()", code: [OWNER, CONSUMERS, SENDS], grades: [] },
   { app: "an owner that does not send", code: [OWNER, "db.batch(a); topic.send(b);"], grades: [] },
   { app: "a Worker that binds another's stores", code: [OWNER, SENDS], config: BOUND, grades: [] },
