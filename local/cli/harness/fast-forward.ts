@@ -41,17 +41,22 @@ export class FastForward {
     }
   }
 
-  /** Delivers the messages with the earliest due time, unless one of the topic's groups is at work. */
-  async endNextDelay({ groups, delayed }: TopicStats): Promise<void> {
-    if ((await Promise.all(groups.map((stats) => this.#isAtWork(stats)))).includes(true)) return;
+  /**
+   * Delivers the messages with the earliest due time, unless one of the topic's groups is at work. Returns true instead
+   * if the timer that is due at `timerAt` comes first.
+   */
+  async endNextDelay({ groups, delayed }: TopicStats, timerAt: number): Promise<boolean> {
+    if ((await Promise.all(groups.map((stats) => this.#isAtWork(stats)))).includes(true))
+      return false;
     const path = { topic: this.#topic };
     const { messages } = await this.#invoke(`GET ${TOPIC}/delayed`, { path });
     // A message that has fallen due since the stats were read may be running by now.
-    if ((await this.#invoke(`GET ${TOPIC}`, { path })).delayed !== delayed) return;
-    for (const { id, deliverAt } of messages) {
-      if (deliverAt !== messages[0]?.deliverAt) return;
+    if ((await this.#invoke(`GET ${TOPIC}`, { path })).delayed !== delayed) return false;
+    const soonest = messages[0]?.deliverAt ?? Number.POSITIVE_INFINITY;
+    if (timerAt < soonest) return true;
+    for (const { id, deliverAt } of messages.filter((each) => each.deliverAt === soonest))
       await this.#invoke(`POST ${TOPIC}/deliver-now`, { path, body: { id, deliverAt } });
-    }
+    return false;
   }
 
   /** Whether one of the group's handlers is running, or seems about to start. */
