@@ -8,18 +8,24 @@ import type { OutgoingMessage } from "../../methods/outgoing-message.ts";
 import type { Rule } from "../../methods/signature.ts";
 import { escapeName, originalName } from "../../methods/stored-name.ts";
 import { badOption, checkRecord } from "../../methods/unknown-options.ts";
+import type { Registered } from "../../register.ts";
 
 /**
  * From `at` on, the key's store sends a {@link DueTimer} to `topic`. It repeats after 5 minutes, then 20, 80 and so on,
  * up to daily, until the key is deleted or its timer is changed. The Worker that exports `SstableStore` needs Redis and
  * `consumers()`.
  */
-export interface Timer<Name extends string = string> {
-  /** The name that `kv.topic` takes. */
-  readonly topic: Name;
+export interface Timer {
+  /** The name that `kv.topic` takes. If `Register` has topics, it must be one whose payload is a {@link DueTimer}. */
+  readonly topic: TimerTopic;
   /** A `Date`, Unix milliseconds or ISO 8601, at most 366 days ahead. A time in the past means now. */
   readonly at: NonNullable<OutgoingMessage["deliverAt"]>;
 }
+
+/** Any name, unless `Register` has topics. Then it is one of those whose payload can be a {@link DueTimer}. */
+export type TimerTopic = Registered extends { topics: infer Topics }
+  ? keyof { [Name in keyof Topics as DueTimer extends Topics[Name] ? Name : never]: 1 } & string
+  : string;
 
 /** The payload of a timer's message. A message cannot be recalled, so its handler should read the key first. */
 export type DueTimer = {
@@ -34,7 +40,7 @@ export type DueTimer = {
 /** A key's timer, as reads return it. */
 export type StoredTimer = {
   /** The name that `kv.topic` takes. */
-  topic: string;
+  topic: TimerTopic;
   /** In Unix milliseconds. */
   at: number;
 };
