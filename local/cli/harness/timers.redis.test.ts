@@ -22,7 +22,7 @@ const APP = `
   import { bloomSstable } from "../../../functions/bloom-sstable/index.ts";
   export { SstableStore } from "../../../durable-objects/index.ts";
   export const StreamMonitor = consumers({
-    "due jobs": {
+    "due-jobs": {
       audit() {},
       worker: {
         retryMs: 3_600_000,
@@ -35,7 +35,7 @@ const APP = `
           if (value === "forgotten") return;
           if (value === "slow") await scheduler.wait(1_000);
           if (value === "canceling") await db.delete("unwanted");
-          if (value > 0) await db.set(key, value - 1, { timer: { topic: "due jobs", at: at + 1_000 } });
+          if (value > 0) await db.set(key, value - 1, { timer: { topic: "due-jobs", at: at + 1_000 } });
           else await db.delete(key);
         },
       },
@@ -74,14 +74,14 @@ function setUp() {
     key: `${TENANTS[tenantsUsed++]}`,
     deadlineMs: 60_000,
   });
-  const topic = kv.topic<Partial<DueTimer>>("due jobs");
+  const topic = kv.topic<Partial<DueTimer>>("due-jobs");
   const now = Date.now();
   return {
     kv,
     topic,
     now,
     set: (key: string, value: unknown, days: number, store = "jobs") =>
-      kv.store(store).set(key, value, { timer: { topic: "due jobs", at: now + days * DAY_MS } }),
+      kv.store(store).set(key, value, { timer: { topic: "due-jobs", at: now + days * DAY_MS } }),
     keysLeft: async () => (await kv.store("jobs").list()).items.map(({ key }) => key),
     keysSent: async () => (await topic.retained()).messages.map(({ payload }) => payload.key),
   };
@@ -96,7 +96,7 @@ it("fast-forwards the timers of all stores and the delayed messages, soonest fir
   await topic.send({ key: "second" }, { deliverAt: now + 2 * DAY_MS });
   await kv.store("jobs").set("elsewhere", 0, { timer: { topic: "other", at: now + DAY_MS } });
 
-  expect(await drain(kv, "due jobs", FAST)).toEqual([]);
+  expect(await drain(kv, "due-jobs", FAST)).toEqual([]);
   expect(await keysSent()).toEqual(["first", "second", "third", "fourth"]);
   expect(await keysLeft()).toEqual(["elsewhere"]);
   await expect(kv.topic("other").stats()).rejects.toMatchObject({ code: "no_such_topic" });
@@ -106,7 +106,7 @@ it("follows a timer that its handler moves, and moves no clock", async () => {
   const { kv, topic, now, set, keysLeft } = setUp();
   await kv.store("jobs").set("lasting", 1, { ttlMs: DAY_MS });
   await set("chain", 2, 2);
-  expect(await drain(kv, "due jobs", FAST)).toEqual([]);
+  expect(await drain(kv, "due-jobs", FAST)).toEqual([]);
   const { messages } = await topic.retained();
   expect(messages.map(({ payload }) => Number(payload.at) - now - 2 * DAY_MS)).toEqual([
     0, 1_000, 2_000,
@@ -117,16 +117,16 @@ it("follows a timer that its handler moves, and moves no clock", async () => {
 it("waits for a timer that is due, but with skipDelayed not for a later one", async () => {
   const { kv, set, keysLeft } = setUp();
   await set("later", 0, 1);
-  expect(await drain(kv, "due jobs", { ...FAST, skipDelayed: true })).toEqual([]);
+  expect(await drain(kv, "due-jobs", { ...FAST, skipDelayed: true })).toEqual([]);
   await set("due", "slow", 0);
-  expect(await drain(kv, "due jobs", { ...WAIT, skipDelayed: true })).toEqual([]);
+  expect(await drain(kv, "due-jobs", { ...WAIT, skipDelayed: true })).toEqual([]);
   expect(await keysLeft()).toEqual(["later"]);
 });
 
 it("names the timer that it has waited for in vain", async () => {
   const { kv, set, keysLeft } = setUp();
   await set("later", 0, 1);
-  await expect(drain(kv, "due jobs", { timeoutMs: 3_000 })).rejects.toThrow(
+  await expect(drain(kv, "due-jobs", { timeoutMs: 3_000 })).rejects.toThrow(
     'It has 1 timers, the next on the key "later" of the store "jobs".',
   );
   expect(await keysLeft()).toEqual(["later"]);
@@ -141,7 +141,7 @@ it.for([
   async ([value, days, options, advice]) => {
     const { kv, set, keysSent } = setUp();
     await set("job", value, days);
-    await expect(drain(kv, "due jobs", options)).rejects.toThrow(
+    await expect(drain(kv, "due-jobs", options)).rejects.toThrow(
       new RegExp(`"job" in the store "jobs" was sent, but is still set.*${advice}`),
     );
     expect(await keysSent()).toEqual(["job"]);
@@ -151,6 +151,6 @@ it.for([
 it("does not blame a timer that another group is still handling", async () => {
   const { kv, set, keysLeft } = setUp();
   await set("job", "slow", 0);
-  expect(await drain(kv, "due jobs", { ...WAIT, group: "audit" })).toEqual([]);
+  expect(await drain(kv, "due-jobs", { ...WAIT, group: "audit" })).toEqual([]);
   expect(await keysLeft()).toEqual([]);
 });
