@@ -63,7 +63,9 @@ export interface BatchOptions<Name extends string = string>
    * write something. Default: none.
    *
    * @example
-   * await forum.batch([{ put: { key: "vote:ann", value: 1 } }], { checks: [{ key: "user:ann", ifUnchanged: user }] });
+   * await forum.batch([{ put: { key: "vote:ann", value: 1 } }], {
+   *   checks: [{ key: "user:ann", ifUnchanged: user }],
+   * });
    */
   readonly checks?: readonly BatchKey[];
   /** Counters to change in the same atomic step. A counter's key may be written only once in the batch. Default: none. */
@@ -73,7 +75,9 @@ export interface BatchOptions<Name extends string = string>
    * exports `SstableStore` needs Redis and `consumers()`. Default: none.
    *
    * @example
-   * await db.batch([{ put: { key: `order:${id}`, value: order } }], { send: [{ topic: "orders", payload: { id } }] });
+   * await db.batch([{ put: { key: `order:${id}`, value: order } }], {
+   *   send: [{ topic: "orders", payload: { id } }],
+   * });
    */
   readonly send?: readonly RegisteredMessage<Name>[] | undefined;
   /** Identifies the batch, so that retries within a day are applied once. Default: a new key for each call. */
