@@ -23,6 +23,7 @@ const APP = `
   export { SstableStore } from "../../../durable-objects/index.ts";
   export const StreamMonitor = consumers({
     "due-jobs": {
+      partitions: 1,
       audit() {},
       worker: {
         retryMs: 3_600_000,
