@@ -250,7 +250,7 @@ describe("a page that names a topic or a board", () => {
     for (const [file, code] of buildModules(`page-${name}`, examples)) {
       const type = code.includes("handleAll") ? "MixedHandlers" : "Handlers";
       const handlers = `export const handlers: import("edge-kv-patterns/consumers").${type}<Env> = $1;`;
-      addTopics(OWN_TOPICS.exec(code)?.[1]);
+      addTopics(OWN_TOPICS.exec(code)?.[1]?.replace("DueTimer", DUE_TIMER));
       const adapted = code
         .replace(OWN_TOPICS, "")
         .replace("leaderboards: {", "$& wins: unknown;")
