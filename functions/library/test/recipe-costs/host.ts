@@ -13,7 +13,6 @@ type Groups = Record<string, Handle | { handle: Handle }>;
 
 interface Recipe {
   fetch(request: Request, env: object, ctx: unknown): unknown;
-  scheduled?(controller: { scheduledTime: number }, env: object): unknown;
 }
 
 let topics: Record<string, Groups> = {};
@@ -27,9 +26,8 @@ export function consumers(handlers: typeof topics) {
 export let currentUser = "";
 
 /** `POST /host/<name>` calls one of these, with the arguments in its body. */
-const actions = (recipe: Recipe, env: object) => ({
+const actions = (env: object) => ({
   set: (store: string, key: string, value: unknown) => patterns(env).store(store).set(key, value),
-  tick: (scheduledTime: number) => recipe.scheduled?.({ scheduledTime }, env),
   async firstTimer(store: string, prefix: string) {
     const [item] = (await patterns(env).store(store).list({ prefix })).items;
     return { topic: item?.timer?.topic, payload: { store, key: item?.key, at: item?.timer?.at } };
@@ -47,7 +45,7 @@ export const host = (recipe: Recipe) => ({
     currentUser = request.headers.get("User") ?? "";
     const [, name] = new URL(request.url).pathname.split("/host/");
     if (name === undefined) return recipe.fetch(request, env, ctx);
-    const action = Reflect.get<object, string>(actions(recipe, env), name);
+    const action = Reflect.get<object, string>(actions(env), name);
     return Response.json((await action(...(await request.json<unknown[]>()))) ?? null);
   },
 });

@@ -30,8 +30,6 @@ const holdSeat = (visitor: Visitor) => addSeat(visitor).then(() => visitor.send(
 const remind = ({ send }: Visitor) => send(`PUT /reminders/dentist?at=${inAnHour()}`, "Brush");
 const subscribe = request("PUT /digest?time=09:00&zone=Asia/Tokyo");
 const addCredits = ({ id, host }: Visitor) => host("set", `credits:${id}`, "balance", 10_000);
-const callApi = request("GET /api/hello", "", { Plan: "pro" });
-let minutes = 0;
 
 export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
   "api-keys": [
@@ -63,7 +61,6 @@ export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
       run: request("POST /cart/ink"),
     },
   ],
-  "cron-job": [{ label: "A tick", run: ({ host }) => host("tick", ++minutes * 60_000) }],
   "cross-site-forms": [
     {
       label: "A sign-in, with its three requests",
@@ -136,7 +133,6 @@ export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
       run: ({ id, send }) => send("POST /login", `email=${id}&password=right`),
     },
   ],
-  "per-plan-limits": [{ label: "A returning customer's request", before: callApi, run: callApi }],
   "prepaid-credits": [
     {
       label: "An answer",

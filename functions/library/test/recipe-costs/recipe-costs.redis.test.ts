@@ -22,7 +22,7 @@ import { OPERATIONS, type Operation, type Visitor } from "./operations.ts";
 const ORIGIN = "https://app.example";
 const HEADER =
   "| Operation | Durable Object requests | Rows written | Redis commands |\n|---|--:|--:|--:|\n";
-const CLASSES = ["LimitCounter", "LockServer", "SstableStore", "StreamMonitor", "Viewers"];
+const CLASSES = ["LimitCounter", "SstableStore", "StreamMonitor", "Viewers"];
 /** Work after a response has ended once the counts have not changed for this long. */
 const QUIET_MS = 200;
 const SAMPLES_MAX = 9;
@@ -50,7 +50,6 @@ async function start({ given, code }: Example): Promise<Miniflare> {
         UPSTASH_REDIS_REST_TOKEN: redis.token,
         SESSION_SECRETS: JSON.stringify({ test: crypto.randomUUID() }),
         BETTER_AUTH_SECRET: crypto.randomUUID(),
-        LOCK_STORE: "durable-objects",
         RATE_LIMIT_STORE: "durable-objects",
       },
       durableObjects: Object.fromEntries(
