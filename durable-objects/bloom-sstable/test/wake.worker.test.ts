@@ -129,6 +129,7 @@ describe("waking a store with timers", () => {
     inObject(async (state) => {
       const store = new TestStore({ sql: objectSql(state.storage) });
       const owner = { instance: "test", tenant: "main", store: "holds" };
+      await state.storage.setAlarm(Date.now() + HOUR_MS);
       const readAfter = async (prefix: string, count: number, topics: readonly string[]) => {
         const operations = times(count).map((at) => {
           const topic = topics[at % topics.length];

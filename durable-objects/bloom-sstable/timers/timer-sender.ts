@@ -59,6 +59,7 @@ interface TimerSenderDeps {
   readonly isHeld: () => boolean;
   /** Sets the alarm without an await, unless it is set to fire earlier. */
   readonly wakeBy: (atMs: number) => void;
+  readonly getAlarm: () => Promise<number | null>;
   /** Called in the commit that has added messages to the outbox. */
   readonly onMessages: (messages: readonly AddressedMessage[]) => void;
   readonly onDamage: () => void;
@@ -72,6 +73,7 @@ export class TimerSender {
   #nextMs: number | undefined;
   /** Whether this instance has set the alarm. That of an earlier one may be lost. */
   #hasSetAlarm = false;
+  #hasReadAlarm = false;
 
   constructor(deps: TimerSenderDeps) {
     this.#deps = deps;
@@ -97,7 +99,10 @@ export class TimerSender {
 
   /** Call it for each call to the store. The platform can lose an alarm, and drops one that keeps failing. */
   called(): void {
-    if (this.#rows.exists && isAlarmLost(this.nextMs, this.#deps.clock())) this.schedule();
+    if (!this.#rows.exists || this.nextMs === NEVER) return;
+    if (isAlarmLost(this.nextMs, this.#deps.clock())) this.schedule();
+    else if (!this.#hasSetAlarm && !this.#hasReadAlarm)
+      this.#deps.host.waitUntil(this.#checkEarlierAlarm());
   }
 
   /** Sets the alarm for the next timer. */
@@ -146,6 +151,14 @@ export class TimerSender {
   stats(): TimerStats | undefined {
     const { clock, isHeld } = this.#deps;
     return this.#rows.exists ? { ...timerStats(this.#rows, clock()), isHeld: isHeld() } : undefined;
+  }
+
+  /** The next call may come long after a timer is due. Setting the alarm unread would bill a row for each wake. */
+  async #checkEarlierAlarm(): Promise<void> {
+    const { getAlarm, clock } = this.#deps;
+    this.#hasReadAlarm = true;
+    const setForMs = (await getAlarm()) ?? NEVER;
+    if (setForMs > this.nextMs || isAlarmLost(setForMs, clock())) this.schedule();
   }
 
   /** Returns how many messages it has added to the outbox. */

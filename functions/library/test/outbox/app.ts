@@ -151,6 +151,7 @@ function observe({ storage, id: { name = "" } }: DurableObjectState): void {
     },
   });
   Object.assign(storage, {
+    getAlarm: async () => alarms.get(name),
     async setAlarm(atMs: number) {
       if (isStore && world.isRejectingAlarms) throw new Error("Exceeded allowed rows written.");
       if (isStore) currentEvent().alarms += 1;

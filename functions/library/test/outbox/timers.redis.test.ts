@@ -241,6 +241,18 @@ describe("the alarm", () => {
     expect(await store.payloads(topic)).toEqual([message]);
   });
 
+  it("is set again by a call before the timer is due, and only if it is lost", async ({
+    expect,
+  }) => {
+    const { store, db, topic, message } = await withTimer();
+    await store.crash();
+    expect(await costOf(() => db.get("other"))).toEqual({ rows: 0, alarms: 0, redis: 0 });
+    await store.crash().then(store.loseAlarm);
+    await db.get("other");
+    await store.ring();
+    expect(await store.payloads(topic)).toEqual([message]);
+  });
+
   it("sends many timers a hundred to a request, and another topic's at once", async ({
     expect,
   }) => {
