@@ -180,7 +180,7 @@ describe("a write with a timer", () => {
       expect(await target.get("b")).toBeNull();
     };
     const seconds = Math.round(timer.at / 1_000);
-    for (const at of [seconds, new Date(seconds), Number.NaN])
+    for (const at of [seconds, new Date(seconds), new Date(seconds).toISOString(), Number.NaN])
       await rejects(db, { ...timer, at }, /^bad_/, /Unix milliseconds/);
     await rejects(db, { ...timer, at: "tomorrow" }, /^bad_/, /ISO 8601/);
     await rejects(db, { ...timer, at: timer.at + 367 * 24 * HOUR_MS }, /^bad_/, /366 days/);

@@ -53,10 +53,13 @@ export const timerRule: Rule = (timer, method) => {
   if (topic === undefined || topic === "") throw reject("topic is missing");
   if (escapeName(`${topic}`).length > NAME_LENGTH_MAX)
     throw reject(`topic must have at most ${NAME_LENGTH_MAX} characters once it is escaped`);
-  // The service parses a text.
-  if (typeof at === "string" && Number.isNaN(Number(at))) return timer;
+  // The service checks the format of a text.
+  const isText = typeof at === "string" && Number.isNaN(Number(at));
+  // biome-ignore lint/style/noRestrictedGlobals: parsing reads no clock
+  if (isText && !(Date.parse(at) < LIMITS.earliestTimeMs)) return timer;
   const isTime = typeof at === "number" || Object.prototype.toString.call(at) === "[object Date]";
-  if (!isTime) throw reject(`at must be a Date, a number or ISO 8601, not ${describeKind(at)}`);
+  if (!isTime && !isText)
+    throw reject(`at must be a Date, a number or ISO 8601, not ${describeKind(at)}`);
   if (Number.isFinite(Number(at)) && Number(at) >= LIMITS.earliestTimeMs) return timer;
   throw reject("at must be a time in Unix milliseconds, not in seconds or from now");
 };
