@@ -148,6 +148,24 @@ describe("waking a store with timers", () => {
       expect(withFew - withoutTimers).toBeLessThanOrEqual(4);
       expect(await readAfter("c", 3_000, ["x", "y", "z"])).toBe(withFew);
     }));
+
+  it("fails the export of an older Worker, which would leave them out", ({ expect }) =>
+    inObject(async (state) => {
+      const store = new TestStore({ sql: objectSql(state.storage) });
+      const owner = { instance: "test", tenant: "main", store: "holds" };
+      const timer = { topic: "due", atMs: Date.now() + HOUR_MS, owner };
+      await store.put("a", "1");
+      await store.write({ key: "b", text: "1", timer });
+      const object = new SstableStore(state, env);
+      const keys = async (query: object) => {
+        const reply = await object.scan({ prefix: "", start: "", end: null, limit: 9, ...query });
+        return reply.kind === "answered" && (reply.answer?.items.map(({ key }) => key) ?? null);
+      };
+      expect(await keys({ snapshot: "new" })).toBeNull();
+      expect(await keys({ snapshot: "new", prefix: "a" })).toEqual(["a"]);
+      expect(await keys({ snapshot: "new", knowsTimers: true })).toEqual(["a", "b"]);
+      expect(await keys({})).toEqual(["a", "b"]);
+    }));
 });
 
 describe("a store that was never written", () => {
