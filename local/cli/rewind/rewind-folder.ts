@@ -31,6 +31,8 @@ const Bookmark = z.object({
   version: z.string(),
   /** The plan that the bookmark undoes. Null in a mark. */
   plan: z.string().nullable(),
+  /** The store's last write after the rewind. Only a run that has finished the whole rewind records it. */
+  landed: z.string().optional(),
 });
 export type Bookmark = z.infer<typeof Bookmark>;
 

@@ -43,6 +43,8 @@ interface Run {
   readonly backup: BackupOptions;
   readonly goal: Goal;
   readonly goalId: string;
+  /** How many stores the rewind still has to move, including those that cannot be. */
+  readonly total: number;
 }
 
 /** @throws Error with a user-facing message, also if only some stores could not be rewound */
@@ -62,8 +64,9 @@ export async function rewindStores(
   backup.log(goal.kind === "time" ? `${CONSEQUENCES} ${APPROXIMATE}` : CONSEQUENCES);
   if (!choices.isConfirmed && !(await confirm(backup, moves.length)))
     throw new Error(`Canceled. ${NOTHING_CHANGED}`);
-  const count = await withExportLock(folder, () => moveStores({ backup, goal, goalId }, moves));
   const total = moves.length + failures;
+  const run = { backup, goal, goalId, total };
+  const count = await withExportLock(folder, () => moveStores(run, moves));
   const text = `Rewound ${count.toLocaleString("en-US")} of ${formatCount(total, "store")}.`;
   if (count === total || backup.signal.aborted) return { isComplete: count === total, text };
   throw new Error(`${text} Fix the causes above, and run the command again for the rest.`);
@@ -82,7 +85,10 @@ async function confirm({ target, signal }: BackupOptions, count: number): Promis
 }
 
 /** Returns how many stores are now rewound. */
-async function moveStores({ backup, goal, goalId }: Run, moves: readonly Move[]): Promise<number> {
+async function moveStores(
+  { backup, goal, goalId, total }: Run,
+  moves: readonly Move[],
+): Promise<number> {
   const { file: folder, log, signal } = backup;
   const { plans, alreadyRewound } = await makePlans(backup, moves);
   if (plans.length === 0 || signal.aborted) return alreadyRewound;
@@ -111,7 +117,9 @@ async function moveStores({ backup, goal, goalId }: Run, moves: readonly Move[])
   // Once another rewind has moved such a store, it would report this plan as applied.
   if (rejected.size > 0)
     writeRun(file, { ...run, stores: plans.filter((one) => !rejected.has(one)) });
-  return alreadyRewound + rewound;
+  const count = alreadyRewound + rewound.length;
+  if (count === total) writeRun(file, { ...run, stores: rewound });
+  return count;
 }
 
 async function makePlans(backup: BackupOptions, moves: readonly Move[]) {
@@ -133,7 +141,7 @@ async function makePlans(backup: BackupOptions, moves: readonly Move[]) {
 
 async function applyPlans(backup: BackupOptions, plans: readonly Bookmark[]) {
   const rejected = new Set<Bookmark>();
-  let rewound = 0;
+  const rewound: Bookmark[] = [];
   const reject = (plan: Bookmark, reason: string) => {
     rejected.add(plan);
     backup.log(`${label(plan)} was not rewound. ${reason}`);
@@ -153,7 +161,7 @@ async function applyPlans(backup: BackupOptions, plans: readonly Bookmark[]) {
         if (error.outcome === "unknown" || error.retryable) throw new ServiceFailed(error);
         return reject(saved, error.detail);
       }
-      rewound += 1;
+      rewound.push({ ...saved, landed: data.version ?? "0" });
       backup.log(`${label(saved)} was rewound. ${describeLanding(saved, data.version)}`);
     },
     onFailure: (plan, { message }) => backup.log(`${label(plan)} may not be rewound. ${message}`),

@@ -24,13 +24,17 @@ export interface Move extends StoreName {
 
 const SKIP_REASONS = {
   unchanged: "no write since then",
-  done: "already rewound by an earlier run",
+  done: "already rewound by an earlier run. To start a new rewind, name a new folder",
   younger: "no history as old as that, so all its data stays",
   unmarked: "not in the mark, so all its data stays",
   not_rewound: "never rewound",
   erased: "erased since then. To try to bring one back, name it with --store",
 };
 type SkipReason = keyof typeof SKIP_REASONS;
+
+/** The same command may be an accidental repeat, or the answer to a second fault. */
+const MOVED_ON =
+  "was rewound by an earlier run, and has changed since. To rewind it again, name a new folder after the options.";
 
 export function describeLastWrite(version: string): string {
   if (version === "0") return "It has never been written to.";
@@ -49,17 +53,21 @@ export async function surveyStores(
   const skipped = new Map<SkipReason, StoreName[]>();
   const skip = (store: StoreName, why: SkipReason) => void skipped.getOrInsert(why, []).push(store);
   let failures = 0;
+  const fail = (store: StoreName, sentence: string) => {
+    failures += 1;
+    backup.log(`${label(store)} ${sentence}`);
+  };
   await forEachStore(backup, await findCandidates(backup, goal, skip), {
     name: "checking",
     async run(store) {
       const result = await surveyStore(backup, store, { goal, earlier: earlier.get(keyOf(store)) });
-      if (typeof result === "string") skip(store, result);
+      if (result === "moved_on") fail(store, MOVED_ON);
+      else if (typeof result === "string") skip(store, result);
       else moves.push(result);
     },
     onFailure(store, { code, message }) {
       if (code === "store_too_young" && backup.store === undefined) return skip(store, "younger");
-      failures += 1;
-      backup.log(`${label(store)} cannot be rewound. ${message}`);
+      fail(store, `cannot be rewound. ${message}`);
     },
   });
   for (const [reason, stores] of skipped) {
@@ -98,7 +106,11 @@ async function surveyStore(
   backup: BackupOptions,
   store: StoreName,
   { goal, earlier }: { readonly goal: Goal; readonly earlier: Bookmark | undefined },
-): Promise<Move | SkipReason> {
+): Promise<Move | SkipReason | "moved_on"> {
+  if (earlier?.landed !== undefined) {
+    const now = await planRewind(backup, store, { to: null, dryRun: true });
+    return now.version === earlier.landed ? "done" : "moved_on";
+  }
   if (await wasRewound(backup, earlier)) return "done";
   const saved = goal.kind === "time" ? undefined : goal.bookmarks.get(keyOf(store));
   if (goal.kind === "undo" && !(await wasRewound(backup, saved))) return "not_rewound";

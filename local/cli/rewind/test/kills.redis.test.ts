@@ -147,7 +147,7 @@ it(
       expect([...shop.acknowledged.difference(kept)], "acknowledged, and lost").toEqual([]);
     };
 
-    /** Runs the command under fire. The choices are drawn first, so that they do not depend on the order of requests. */
+    /** Runs the command under fire, and returns whether it has succeeded. The choices are drawn first, so that they do not depend on the order of requests. */
     const runDisturbed = async (args: readonly string[]) => {
       // A run has about 50 steps, and the last dozen change something.
       const killAt = [below(40), 36 + below(20), Infinity][below(3)] ?? 0;
@@ -163,7 +163,7 @@ it(
       for (const [store, { fault }] of plans) await setFault(app, nameOf(store), fault);
       const writes: Promise<void>[] = [];
       let steps = 0;
-      await proxy.run(args, ({ isApply, isSent, store, kill }) => {
+      const { exitCode } = await proxy.run(args, ({ isApply, isSent, store, kill }) => {
         if (steps++ === killAt) kill();
         for (const [one, { orderAt, delaysMs }] of plans) {
           if (steps === orderAt) writes.push(shop.order(one));
@@ -174,6 +174,7 @@ it(
       await Promise.all(writes);
       for (const store of STORES) await setFault(app, nameOf(store), null);
       await expectNoLoss();
+      return exitCode === 0;
     };
     const finish = async (args: readonly string[]) => {
       const { exitCode, output } = await proxy.run(args);
@@ -193,11 +194,11 @@ it(
         ["--undo", folder],
       ] as const;
 
-      await runDisturbed(rewind);
+      const hasSucceeded = await runDisturbed(rewind);
       const isFinished = random() < 2 / 3;
       if (isFinished) {
         const before = await allOrders();
-        await finish(rewind);
+        if (!hasSucceeded) await finish(rewind);
         for (const [index, orders] of (await allOrders()).entries()) {
           const undone = bad[index]?.filter((key) => !good[index]?.includes(key)) ?? [];
           expect(orders).toEqual(expect.arrayContaining(good[index] ?? []));
@@ -208,8 +209,7 @@ it(
       }
       // Without a record, the command was killed before it applied anything.
       if (globSync(join(app.dir, folder, "*/rewind.json")).length > 0) {
-        await runDisturbed(undo);
-        await finish(undo);
+        if (!(await runDisturbed(undo))) await finish(undo);
       }
       for (const [index, orders] of (await allOrders()).entries())
         expect(orders, "after the undo").toEqual(expect.arrayContaining(bad[index] ?? []));

@@ -48,9 +48,10 @@ rehearse("recovery.md", "A bad deploy or a wrong script", (page) => {
     expect(await contentsOf(app, "orders", "acme")).toEqual({ "order:9": "paid" });
 
     const [FOLDER = ""] = readdirSync(app.dir).filter((name) => name.startsWith("rewind-"));
+    expect(await app.run(`${rewind} --yes`)).toContain("already rewound by an earlier run");
     await app.run(page.command("grep", { FOLDER }));
     await app.run(page.command("import"));
-    expect(await app.run(`${rewind} --yes`)).toContain("already rewound by an earlier run");
+    expect((await app.attempt(`${rewind} --yes`)).text).toContain("has changed since");
     const repaired = { "order:1": "paid", "order:2": "paid", "order:3": "paid" };
     expect(await contentsOf(app, "orders")).toEqual(repaired);
 
