@@ -15,6 +15,7 @@ import {
   type SenderHost,
 } from "../../shared/protocols/outbox/topic-sender.ts";
 import type { ImportMode } from "../../shared/protocols/records/store-import.ts";
+import { sequenceAt } from "../../shared/protocols/records/store-sequence.ts";
 import type { ImportProgress } from "./write-types.ts";
 
 const MARKER_KEY = "import";
@@ -39,6 +40,8 @@ interface ImportState extends Omit<ImportStart, "ifNew"> {
 interface Marker extends ImportState {
   /** The object's name, which it may not know when an alarm wakes it. */
   readonly name: string;
+  /** The store's sequence number when the import was completed. */
+  readonly endSequence?: number;
 }
 
 export type ImportBegun =
@@ -55,6 +58,7 @@ interface MarkerDeps {
   readonly clock: Clock;
   /** Whether the store has been written to since it was last erased. */
   readonly isUsed: () => boolean;
+  readonly sequence: () => number | null;
   readonly isBeingErased: () => boolean;
   readonly wasErased: (name: string) => Promise<boolean>;
   readonly wakeBy: (atMs: number) => void;
@@ -73,6 +77,12 @@ export class ImportMarker {
 
   get isUnfinished(): boolean {
     return this.#unfinished !== null;
+  }
+
+  /** Whether a snapshot may have only a part of the import, which may have been completed since. */
+  isUnfinishedIn(snapshot = Number.POSITIVE_INFINITY): boolean {
+    const { startedAtMs = 0, endSequence = 0 } = this.#marker ?? {};
+    return this.isUnfinished || (snapshot >= sequenceAt(startedAtMs, 0) && snapshot < endSequence);
   }
 
   /**
@@ -106,9 +116,15 @@ export class ImportMarker {
   complete({ run }: Pick<ImportProgress, "run">): boolean {
     const marker = this.#marker;
     if (marker?.run !== run) return false;
+    const { clock, sequence, onEnd } = this.#deps;
     if (!marker.isComplete)
-      this.#save({ ...marker, updatedAtMs: this.#deps.clock(), isComplete: true });
-    this.#deps.onEnd();
+      this.#save({
+        ...marker,
+        updatedAtMs: clock(),
+        endSequence: sequence() ?? 0,
+        isComplete: true,
+      });
+    onEnd();
     return true;
   }
 
@@ -151,7 +167,7 @@ export class ImportMarker {
   /** The names of keys are only for a caller who has the same file. */
   #describe(source: string): ImportState | null {
     if (this.#marker === null) return null;
-    const { name: _, ...state } = this.#marker;
+    const { name: _, endSequence: __, ...state } = this.#marker;
     return state.source === source ? state : { ...state, keptKeys: [] };
   }
 

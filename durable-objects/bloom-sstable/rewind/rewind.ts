@@ -37,6 +37,8 @@ export interface RewindDeps {
   readonly sequence: () => number | null;
   /** When `destroy` was called, while its quarantine lasts. */
   readonly destroyedAtMs: () => number | undefined;
+  /** When the store was last erased, however long ago, or 0. It takes a call to another object. */
+  readonly erasedAtMs: () => Promise<number>;
   readonly register: () => Promise<void>;
 }
 
@@ -97,8 +99,17 @@ export async function planRewind(
   return { ...result, plan: sign(ctx, String(id)) };
 }
 
-export function getPlanState(deps: RewindDeps, plan: string): PlanState {
-  const id = Number(verify(deps.ctx, plan) ?? Number.NaN);
+const idOf = ({ ctx }: RewindDeps, plan: string) => Number(verify(ctx, plan) ?? Number.NaN);
+
+export async function getPlanState(deps: RewindDeps, plan: string): Promise<PlanState> {
+  const state = readPlanState(deps, plan);
+  // After its quarantine, only the list of erased stores knows of a `destroy`.
+  const isHidden = state.kind === "rewound" && (await deps.erasedAtMs()) >= idOf(deps, plan);
+  return isHidden ? { kind: "unknown" } : state;
+}
+
+function readPlanState(deps: RewindDeps, plan: string): PlanState {
+  const id = idOf(deps, plan);
   if (!Number.isSafeInteger(id)) return { kind: "foreign" };
   // `destroy` also removes the plans.
   if ((deps.destroyedAtMs() ?? 0) >= id) return { kind: "unknown" };
@@ -121,15 +132,15 @@ export async function applyRewind(
 ): Promise<ApplyResult> {
   const { ctx, clock } = deps;
   const { storage } = ctx;
-  const before = getPlanState(deps, plan);
+  const before = await getPlanState(deps, plan);
   // Nothing is stored in an empty object, which may be a destroyed store.
-  if (before.kind === "rewound" && before.sequence !== 0) storage.kv.put(REWOUND_AT_KEY, clock());
+  if (before.kind === "rewound" && deps.sequence() !== 0) storage.kv.put(REWOUND_AT_KEY, clock());
   if (before.kind !== "pending") return before;
   if (deps.hasBucket) return { kind: "has_bucket" };
   // A store that comes back from before a `destroy` believes that it is still registered.
   await deps.register();
   return await ctx.blockConcurrencyWhile(async () => {
-    const state = getPlanState(deps, plan);
+    const state = readPlanState(deps, plan);
     if (state.kind !== "pending") return state;
     if (clock() > expiresAtMs) return { kind: "expired", storeNowMs: clock() };
     await setAlarm(storage, clock() + WAKE_MS);

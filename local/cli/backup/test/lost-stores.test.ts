@@ -219,6 +219,17 @@ describe("a killed import", () => {
     await expect(bank.backUp()).rejects.toThrow("Its import was unfinished");
   });
 
+  it("makes an export incomplete that has read the keys before it was continued", async () => {
+    const { folder, bank } = await killHalfway();
+    let continued: Promise<unknown> | undefined;
+    const options = bank.options(join(createTempDir(), "backup"), (request) => {
+      if (request === "GET keys") continued ??= importAll(bank.options(folder));
+      return continued;
+    });
+    await expect(exportAll(options)).rejects.toThrow("Its import was unfinished");
+    await bank.backUp();
+  });
+
   it("is not ended by the import of a single file", async () => {
     const { folder, bank } = await killHalfway();
     const file = join(createTempDir(), "one.jsonl");

@@ -145,6 +145,23 @@ it("rewind --all moves a store forward after a rewind that went too far", async 
   }
 });
 
+it("a finished rewind is not reported as done after the store has moved on", async ({
+  app,
+  expect,
+}) => {
+  const { store, time } = await breakStore(app);
+  expect((await rewind(app, `--all --to ${time}`)).exitCode).toBe(0);
+  await store.set("state", "bad again");
+  expect(await rewind(app, `--all --to ${time}`)).toEqual({
+    exitCode: 1,
+    text: expect.stringContaining("main/orders was rewound by an earlier run, and has changed"),
+  });
+  expect(await store.get("state")).toBe("bad again");
+  expect((await rewind(app, `--all --to ${time} again`)).exitCode).toBe(0);
+  expect(await store.get("state")).toBe("good");
+  expect((await rewind(app, `--all --to ${time} again`)).exitCode).toBe(0);
+});
+
 describe("a plan", () => {
   it("is applied once, and its result survives later plans", async ({ app, expect }) => {
     const { store, bookmark } = await breakStore(app);
@@ -165,6 +182,8 @@ describe("a plan", () => {
     expect((await apply(app, first)).error?.outcome).toBe("unknown");
     const last = await plan(app, bookmark);
     await store.destroy();
+    expect((await apply(app, last)).error?.outcome).toBe("unknown");
+    await callObject(app, "main/orders", "endQuarantine").catch(() => {});
     expect((await apply(app, last)).error?.outcome).toBe("unknown");
     expect(await Array.fromAsync(app.client().stores())).toEqual([]);
   });
