@@ -105,6 +105,11 @@ export class ImportMarker {
     return { kind: "begun", startedAtMs };
   }
 
+  /** Whether the run may still write. One that was only paused would bring back what has been deleted since. */
+  isCurrent({ run }: Pick<ImportProgress, "run">): boolean {
+    return this.#unfinished?.run === run;
+  }
+
   /** Call it once the batch that carried the progress is committed. */
   advance(progress: ImportProgress): void {
     const marker = this.#unfinished;

@@ -22,7 +22,7 @@ import {
   RESTORE,
 } from "./backup-schema.ts";
 import { callRequestStore, getStoreRef, type StoreCall, writeUntilKnown } from "./call-store.ts";
-import { reject } from "./problems.ts";
+import { importEnded, reject } from "./problems.ts";
 import { parseTimer } from "./timers.ts";
 
 export const storeBackupRoutes = [
@@ -56,9 +56,7 @@ export const storeBackupRoutes = [
   }),
   endpoint("DELETE /stores/{store}/import", END_IMPORT, async (call) => {
     if (await callRequestStore(call, (stub) => stub.endImport(call.query.run))) return empty(204);
-    const detail =
-      "Another import has taken over the store, or this one was abandoned, or the store was erased.";
-    return reject("precondition_failed", { detail });
+    return importEnded();
   }),
 ] as const;
 

@@ -10,7 +10,7 @@ import type { TransferOptions } from "../export-file.ts";
 import { type ImportResult, importFile } from "../import-file.ts";
 import { ServiceFailed } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
-import { createKeyValueAdapter, type KeyValueTarget } from "./key-values.ts";
+import { type BatchWriter, createKeyValueAdapter, type KeyValueTarget } from "./key-values.ts";
 import { createBatchWriter } from "./store-batches.ts";
 import { StoreRun } from "./store-run.ts";
 import { displayName, hasKeys, storeOption } from "./stores.ts";
@@ -30,10 +30,11 @@ export async function importIntoStore(
   const { store } = target;
   const run = new StoreRun(client, { store, source: hash("sha256", options.file), mode: "file" });
   let hasBegun: boolean | undefined;
-  const writeBatches = createBatchWriter(client, { ...target, run });
+  let writeBatches: BatchWriter | undefined;
   // Not before the first write, so that an invalid file changes nothing.
   const adapter = createKeyValueAdapter(client, target, async (lines) => {
     hasBegun ??= await begin(client, target, run);
+    writeBatches ??= createBatchWriter(client, hasBegun ? { ...target, run } : target);
     return await writeBatches(lines);
   });
   const result = await importFile(options, adapter);

@@ -252,6 +252,19 @@ describe("a killed import", () => {
   });
 });
 
+it("stops an import that wakes up after another has taken over", async () => {
+  const { folder, bank } = await loseFilledBank();
+  let hasPaused = false;
+  const pause: AfterRequest = async (request) => {
+    if (request !== "POST batch" || hasPaused) return;
+    hasPaused = true;
+    await importAll(bank.options(folder));
+    await bank.db.delete("1599");
+  };
+  await expect(importAll(bank.options(folder, pause))).rejects.toThrow("has taken over");
+  expect(await bank.db.getMany(["1598", "1599"])).toEqual([100, null]);
+});
+
 it("tells a repeated command from a later one, for a store that has changed since its restore", async () => {
   const original = openBank();
   await original.pay("first");
