@@ -52,7 +52,6 @@ function isPacked(path: string, files: readonly SourceFile[]): boolean {
 
 const INDEX = "docs/README.md";
 
-const INSTALL = { path: "docs/getting-started.md", heading: "install" };
 const SETUP = "docs/add-to-your-worker.md";
 /** Its Workers have whole configurations of their own. */
 const SEVERAL_WORKERS = "docs/guides/several-workers.md";
@@ -159,24 +158,17 @@ const RULES: readonly Rule[] = [
   {
     name: "nothing installs the package by its name",
     reason: "the name is not registered yet, so anyone could publish under it",
-    broken: perFile(
-      (path) => path !== INSTALL.path && !path.endsWith(".test.ts"),
-      matches(BY_NAME),
-    ),
+    broken: perFile((path) => path !== SETUP && !path.endsWith(".test.ts"), matches(BY_NAME)),
     example: [{ path: "x.md", text: "npm install -D edge-kv-patterns" }],
   },
   {
-    name: "a page with `npx edge-kv-patterns` links to the installation or the setup",
+    name: "a page with `npx edge-kv-patterns` links to the setup",
     reason: "in a project without the package, npx downloads whatever has this name",
     broken: (files) =>
       files
         .filter((file) => isPage(file) && file.text.includes("npx edge-kv-patterns"))
         .filter(
-          (page) =>
-            !findLinks(page).some(
-              ({ path, heading }) =>
-                path === SETUP || (path === INSTALL.path && heading === INSTALL.heading),
-            ),
+          (page) => page.path !== SETUP && !findLinks(page).some(({ path }) => path === SETUP),
         )
         .map(({ path }) => path),
     example: [{ path: "x.md", text: "npx edge-kv-patterns start" }],

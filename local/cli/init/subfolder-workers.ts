@@ -33,7 +33,7 @@ export function adviseOnSubfolders(folder: string, args: readonly string[]): str
     if (!dirname(config).startsWith(folder + sep) || OUTPUT_PATH.test(path)) return [];
     const intro = `Your scripts use the Worker in ${path}. To add the patterns to it,`;
     return findOwnConfig(dirname(config)) === null
-      ? `${intro} follow "Set it up by hand" in ${pagePath("docs/getting-started.md")}.`
+      ? `${intro} follow "Set it up by hand" in ${pagePath("docs/add-to-your-worker.md")}.`
       : formatSection(`${intro} run:`, [init(`./${dirname(path)}`)]);
   });
   if (steps.length === 0) return null;

@@ -17,7 +17,7 @@ const NITRO = ["nitro", "nitropack", "nuxt", "vinxi", "@solidjs/start", "@analog
 
 /** Returns the manual step, or null if the entry is known or the project has no Worker yet. */
 export function adviseOnEntry(plan: Plan, project: Project): string | null {
-  const byHand = `Or follow "Set it up by hand" in the package's docs/getting-started.md.`;
+  const byHand = `Or follow "Set it up by hand" in the package's docs/add-to-your-worker.md.`;
   const unreadable = describeUnreadable(project, ["entrypoint"]);
   if (unreadable !== null)
     return `init cannot tell which file is your Worker's entry. ${unreadable}
