@@ -117,15 +117,7 @@ const LOCKED_ROUND_TRIPS = 3;
 
 describe("the prose has exactly the figures of the published run", () => {
   it("in the README", ({ expect }) => {
-    const figures = [
-      RELEASE,
-      twoDigits(usd("bloom-sstable")),
-      twoDigits(busiest.perSecond.value),
-      roughTimeText(down("quorum-consistency").longestMs),
-    ];
-    expect(figuresIn(prose("README.md", "Compare the patterns"))).toEqual(
-      figuresIn(figures.join(" ")),
-    );
+    expect(figuresIn(prose("README.md", "Compare the patterns"))).toEqual(figuresIn(""));
   });
 
   it.for(

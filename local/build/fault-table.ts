@@ -1,4 +1,4 @@
-/** @module Generates the table of faults in `docs/local-stack.md`, from the comments beside `FAULT_KINDS`. */
+/** @module Generates the table of faults in `docs/service.md`, from the comments beside `FAULT_KINDS`. */
 import { FAULT_KINDS } from "../stack/faults/fault.ts";
 import { findExplanations } from "./explanations.ts";
 

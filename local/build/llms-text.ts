@@ -98,12 +98,12 @@ const PITFALLS: Readonly<Record<string, string>> = {
 };
 
 const CONCEPTS = "docs/concepts.md";
-const FAILURE_MODES = "docs/failure-modes.md";
+const ERRORS = "docs/guides/errors.md";
 const RULE_SECTIONS = [
-  [CONCEPTS, "Which store a pattern needs"],
-  ["docs/guides/errors.md", "Find out whether a write took effect"],
-  [FAILURE_MODES, "Retries"],
-  [FAILURE_MODES, "Exceptions"],
+  ["docs/add-to-your-worker.md", "Which store a pattern needs"],
+  [ERRORS, "Find out whether a write took effect"],
+  [ERRORS, "Retries"],
+  [ERRORS, "Exceptions"],
   [CONCEPTS, "Definitions"],
 ] as const;
 
@@ -152,7 +152,7 @@ export function llmsText(): string {
 
 > Locks, rate limits, sessions, queues, leaderboards, caches and replicated keys for Cloudflare Workers, on Durable Objects, Upstash Redis and Neon Postgres. The package is on no registry, where its name could be a stranger's: install it from its git address or a tarball, never by its name. Only in a project that has it, \`npx edge-kv-patterns init\` writes a Worker, and \`npx edge-kv-patterns dev\` runs it offline.
 
-In a Worker, \`kv\` is \`patterns(env)\`, imported from \`edge-kv-patterns\`. In Hono, pass \`c.env\`. For tenants with separate data, set the variable \`MULTI_TENANT\` to \`"true"\`, always call \`patterns(env, { tenant })\`, and give \`session\`, \`withSession\` and \`withVisitor\` their option \`tenant\` (docs/guides/tenants.md). Outside a Worker, \`kv\` is \`createClient({ url, key })\` from \`edge-kv-patterns/client\`. To type topics, boards and session fields once, declare them in \`Register\` (docs/guides/types.md). The types below are abridged: the package's declaration files have all of them, with their full documentation.
+In a Worker, \`kv\` is \`patterns(env)\`, imported from \`edge-kv-patterns\`. In Hono, pass \`c.env\`. For tenants with separate data, set the variable \`MULTI_TENANT\` to \`"true"\`, always call \`patterns(env, { tenant })\`, and give \`session\`, \`withSession\` and \`withVisitor\` their option \`tenant\` (docs/guides/tenants.md). Outside a Worker, \`kv\` is \`createClient({ url, key })\` from \`edge-kv-patterns/client\`. To type topics, boards and session fields once, declare them in \`Register\` (docs/concepts.md). The types below are abridged: the package's declaration files have all of them, with their full documentation.
 
 ${read("local/build/llms-app.txt").replace(/^<!--.*\n/gm, "")}
 ## Common types
@@ -180,10 +180,10 @@ ${entryPoints.join("\n\n")}
 
 The package includes these pages. A running service describes its HTTP API at \`/openapi.json\`.
 
-- [Getting started](docs/getting-started.md): installation, secrets and Durable Objects
+- [Add it to your Worker](docs/add-to-your-worker.md): installation, secrets and Durable Objects
 - [Concepts](${CONCEPTS}): batching, tenants, names and lists
 - Guides: ${linkPages("docs/guides")}
-- [Failure modes](${FAILURE_MODES}): retries, outages, and the limits on keys and values
+- [Errors and retries](${ERRORS}): outcomes, deadlines and outages
 - [API reference](docs/api.md): an index of the functions, methods, options and errors
 - Recipes: ${linkPages("docs/recipes")}
 - [Frameworks](docs/frameworks.md): ${linkPages("docs/frameworks")}

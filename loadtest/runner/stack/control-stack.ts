@@ -1,4 +1,4 @@
-/** @module Calls a local stack's control endpoint, which injects faults and controls processes (`docs/local-stack.md`). */
+/** @module Calls a local stack's control endpoint, which injects faults and controls processes (`docs/service.md`). */
 
 import { CommandError } from "../../../local/command-support/command-error.ts";
 import type { StackFile } from "../../../local/stack/stack-file.ts";

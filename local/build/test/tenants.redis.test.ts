@@ -51,8 +51,20 @@ const run = async (...args: string[]) => {
 beforeAll(async () => {
   installed = await installPackage(join(import.meta.dirname, "tenants-app"));
   const examples = parseExamples(GUIDE).map(({ code }) => code);
+  const shown = parseAppFiles(GUIDE, "tenants");
   const files = {
-    ...parseAppFiles(GUIDE, "tenants"),
+    ...shown,
+    // What `init` writes, with the guide's own setting.
+    "wrangler.jsonc": JSON.stringify({
+      name: "my-app",
+      main: "src/index.ts",
+      compatibility_date: "2026-12-01",
+      exports: {
+        SstableStore: { type: "durable-object", storage: "sqlite" },
+        StreamMonitor: { type: "durable-object", storage: "sqlite" },
+      },
+      ...JSON.parse(shown["wrangler.jsonc"] ?? ""),
+    }),
     "src/index.ts": examples[0],
     "erase.mts": examples.find((code) => code.includes("function eraseCustomer")),
     "doors.json": JSON.stringify({

@@ -32,7 +32,7 @@ const valueCalls = (
   of: (kv: Kv) => Pick<Kv["items"], "get" | "set">,
 ): readonly [Call[], Call[]] => [[({ kv }) => of(kv).get("a")], [({ kv }) => of(kv).set("a", 1)]];
 
-/** The calls behind each row of the table in `docs/failure-modes.md`. */
+/** The calls behind each row of the table in `docs/guides/errors.md`. */
 const ROWS: readonly (readonly [label: string, store: Store, reads: Call[], writes: Call[]])[] = [
   ["`rateLimit()` that fails open", "redis", [(site) => site.visit("/limited")], []],
   ["`session()`", "redis", [visit], []],
@@ -52,7 +52,7 @@ const ROWS: readonly (readonly [label: string, store: Store, reads: Call[], writ
   ["`kv.store` without its Durable Object", "object", ...valueCalls((kv) => kv.store("a"))],
 ];
 
-const PAGE = readFileSync(new URL("../../../../docs/failure-modes.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../../../docs/guides/errors.md", import.meta.url), "utf8");
 
 /** Repeats the call until the isolate has seen ten seconds of failures, of which `seenMs` have passed. */
 async function learnOfOutage(site: Site, call: Call, seenMs = 0): Promise<void> {

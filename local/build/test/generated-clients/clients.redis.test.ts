@@ -1,6 +1,6 @@
 /**
  * @module
- * Generates the Python and Go clients with the commands of `docs/other-languages.md`, and runs them against the service.
+ * Generates the Python and Go clients with the commands of `docs/service.md`, and runs them against the service.
  */
 import { execFile } from "node:child_process";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
@@ -13,7 +13,7 @@ import { bundleSource } from "../../../testing/processes/bundle-source.ts";
 import { moduleWorker, QUIET, startMiniflare } from "../../../testing/processes/miniflare.ts";
 import { useTempDir } from "../../../testing/temp-dir.ts";
 
-const PAGE = readFileSync(join(ROOT, "docs/other-languages.md"), "utf8");
+const PAGE = readFileSync(join(ROOT, "docs/service.md"), "utf8");
 /** Covers downloading a generator, and compiling it and the client. */
 const SETUP_TIMEOUT_MS = 1_800_000;
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * The routes of the control endpoint. "Inject faults" in `docs/local-stack.md` describes them for users.
+ * The routes of the control endpoint. "Inject faults" in `docs/service.md` describes them for users.
  *
  * | request | response |
  * |---|---|
