@@ -1,6 +1,6 @@
 /**
  * @module
- * Opens what a store holds in a layout that is no longer written. `docs/upgrades.md#stored-formats` lists the formats.
+ * Opens what a store holds in a layout that is no longer written. `local/testing/released/README.md` lists them.
  * A field that a row may merely lack gets its default where the row is decoded.
  */
 import { concatBytes } from "../../shared/kernel/encoding/concat-bytes.ts";

@@ -30,7 +30,7 @@ BEGIN
     ORDER BY 1 DESC;
   IF NOT is_visible THEN
     RAISE EXCEPTION 'The table items of edge-kv-patterns is hidden by another table items, in a schema that comes first'
-      USING HINT = 'Rename it: see "Names in Postgres" in docs/upgrades.md.';
+      USING HINT = 'Rename it: see "Names in Postgres" in CHANGELOG.md.';
   END IF;
 
   name_prefix := CASE WHEN is_visible THEN '' ELSE 'edge_kv_' END;

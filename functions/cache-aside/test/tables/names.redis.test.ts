@@ -7,7 +7,7 @@ import { createService } from "../service.ts";
 import { createWholeWorker } from "../whole-worker.ts";
 import { ALLOW_CHANGES, EARLIER_SCHEMA, REFUSE_CHANGES } from "./legacy-schema.ts";
 
-const UPGRADES = new URL("../../../../docs/upgrades.md", import.meta.url);
+const CHANGELOG = new URL("../../../../CHANGELOG.md", import.meta.url);
 
 const stores = useTestStores("redis", "postgres");
 
@@ -111,7 +111,7 @@ describe("the tables created by an earlier version", () => {
 
   it("can be renamed as documented", async () => {
     await write("a", "1");
-    const page = await readFile(UPGRADES, "utf8");
+    const page = await readFile(CHANGELOG, "utf8");
     const [rename = ""] = [...page.matchAll(/```sql\n([\s\S]*?)```/g)].map(
       ([, text = ""]) => `DO $rename$ BEGIN ${text} END $rename$`,
     );
