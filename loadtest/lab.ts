@@ -52,7 +52,9 @@ function printResults({ run, baseline, folder, options }: LabResult): number {
   log(`report  ${relative(".", folder)}/report.html`);
   log(`run     ${relative(".", folder)}/run.json\n`);
   if (hasFailed(guide)) {
-    log(`The run is invalid. What to do: ${pagePath("docs/lab.md")}, "When a run is invalid".`);
+    log(
+      `The run is invalid. What to do: ${pagePath("loadtest/method.md")}, "When a run is invalid".`,
+    );
     if (!isComplete(run)) log(`To measure the untrustworthy parts again: ${resumeCommand(folder)}`);
     return EXIT_FAILED;
   }

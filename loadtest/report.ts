@@ -1,7 +1,7 @@
 /**
  * @module
  * `node loadtest/report.ts <run.json>`: regenerates a run's report. The same run always gives the same bytes.
- * `docs/lab.md` explains how to read the figures.
+ * `loadtest/method.md` explains how to read the figures.
  */
 import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";

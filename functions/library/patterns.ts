@@ -20,7 +20,7 @@ import { type PatternsOptions, patternsOf } from "./patterns-of.ts";
  * Returns the methods of all ten patterns, which run in your Worker with the databases and secrets in `env`. Call it wherever you need it:
  * connections and caches belong to the isolate.
  *
- * A call takes more round trips than `docs/benchmarks.md` lists when:
+ * A call takes more round trips than `docs/costs.md` lists when:
  *
  * - Redis has not seen its script yet.
  * - A cold isolate sends to a topic that has `consumers()` or webhooks, or sends the topic's earliest delayed message.

@@ -18,15 +18,18 @@ describe("the on-call pages", () => {
     },
   );
 
-  it.for(["on-call.md", "recovery.md"])("%s calls only routes that exist", (path, { expect }) => {
-    const routes = page("../shared/client/api.ts").match(/(?<=")[A-Z]+ \/[^"]*(?=":)/g) ?? [];
-    const shapes = routes.map((route) => new RegExp(`^${route.replace(/\{\w+\}/g, "[^/]+")}$`));
-    const calls = (page(path).match(/(?<=\bkv )[A-Z]+ \/[^\s`]*/g) ?? []).map((call) =>
-      call.replace("PATTERN", "coordinator-ring"),
-    );
-    const unknown = calls.filter((call) => !shapes.some((shape) => shape.test(call)));
-    expect([calls.length > 0, unknown]).toEqual([true, []]);
-  });
+  it.for(["on-call.md", "recovery.md", "databases.md"])(
+    "%s calls only routes that exist",
+    (path, { expect }) => {
+      const routes = page("../shared/client/api.ts").match(/(?<=")[A-Z]+ \/[^"]*(?=":)/g) ?? [];
+      const shapes = routes.map((route) => new RegExp(`^${route.replace(/\{\w+\}/g, "[^/]+")}$`));
+      const calls = (page(path).match(/(?<=\bkv )[A-Z]+ \/[^\s`]*/g) ?? []).map((call) =>
+        call.replace("PATTERN", "coordinator-ring"),
+      );
+      const unknown = calls.filter((call) => !shapes.some((shape) => shape.test(call)));
+      expect([calls.length > 0, unknown]).toEqual([true, []]);
+    },
+  );
 
   it("show an alert as the Worker reports it", ({ expect }) => {
     const findings = {

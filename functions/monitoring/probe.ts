@@ -119,7 +119,7 @@ async function probeCoordinator(
     lostCount = await callObject({ ...scope, after }, options, () => stub.lost());
   });
   if (lostCount === 0) return state;
-  const detail = `${describeLoss(lostCount)}. If a deploy has changed their IDs or addresses in REDIS_NODES, undo that. Otherwise they have lost their data: follow "Lost nodes" in docs/recovery.md`;
+  const detail = `${describeLoss(lostCount)}. If a deploy has changed their IDs or addresses in REDIS_NODES, undo that. Otherwise they have lost their data: follow "Lost nodes" in docs/databases.md`;
   return { ...state, state: "down", detail };
 }
 

@@ -16,7 +16,7 @@ const WRITE_REJECTIONS: ReadonlySet<string | null> = new Set([
 export function explainRejection(error: UpstreamError): string | undefined {
   if (!WRITE_REJECTIONS.has(error.storeCode)) return undefined;
   const advice =
-    error.storeCode === "READONLY" ? ' Follow "Promote a replica" in docs/recovery.md.' : "";
+    error.storeCode === "READONLY" ? ' Follow "Promote a replica" in docs/databases.md.' : "";
   return `It rejects writes, because it ${explainFailure(error)}.${advice}`;
 }
 

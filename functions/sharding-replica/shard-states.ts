@@ -56,7 +56,7 @@ const PROBE_OPTIONS = { ...QUERY_OPTIONS, timeoutMaxMs: WRITE_ATTEMPT_MS_MAX } a
 
 const TOO_SLOW = "It takes more than a second to respond, so its writes fail.";
 const LOST_DATA =
-  'It has lost data, or its address in REDIS_SHARDS is wrong. Follow "Shards that lost data" in docs/recovery.md.';
+  'It has lost data, or its address in REDIS_SHARDS is wrong. Follow "Shards that lost data" in docs/databases.md.';
 const OUTDATED = "It stopped copying before the last migration or promotion, so its data is stale.";
 const AWAITED =
   "A promotion is running, or has failed. The shard resumes once its primary accepts writes, or another promotion succeeds.";

@@ -1,4 +1,4 @@
-/** @module A run's results as small files for other programs. `docs/lab.md` describes them. */
+/** @module A run's results as small files for other programs. `loadtest/method.md` describes them. */
 
 import { type Advice, figureNames } from "../recommendations/advice.ts";
 import { statements } from "../recommendations/conclusion-texts.ts";

@@ -2,7 +2,7 @@
  * @module
  * The fault `rollback`: a node returns to an earlier state, as in a provider's failover. It loses only writes that both
  * other nodes hold, and no election, because the guarantees cover nothing more. In rare cases, a read that overlaps the
- * rollback still misses such a write (docs/recovery.md), which the checker reports as a violation.
+ * rollback still misses such a write (docs/databases.md), which the checker reports as a violation.
  *
  * Traffic continues, so the node is rolled back in parts: a partition of the ring, or a record of the quorum. Each part
  * is restored atomically, and only if it has not changed since it was compared with the other nodes.

@@ -10,14 +10,16 @@ export interface Omissions {
 export const NOT_REHEARSED: Readonly<Record<string, Omissions>> = {
   "databases.md": {
     sections: {
-      "Nodes, shards, R2 and Postgres": "It only introduces the page.",
+      "More databases": "It only introduces the page.",
       Nodes: "It describes the setup that the rehearsals of its subsections start from.",
+      "Three databases": "It describes guarantees, which the patterns' rollback tests check.",
       "What R2 costs": "It has no steps.",
       "Triggers on items": "It has no steps.",
     },
     commands: {
       "npx wrangler r2 bucket create edge-kv-patterns-sstables":
         "It needs an account at Cloudflare.",
+      "kv GET /coordinator-ring/ring/events": "It is no step, and only shows what has happened.",
       "REPLICAOF NO ONE": "A promotion sends it, not the operator.",
       "CONFIG REWRITE": "The page warns against it.",
       "ALTER POLICY": "It is only the name of a statement.",
@@ -27,7 +29,7 @@ export const NOT_REHEARSED: Readonly<Record<string, Omissions>> = {
   },
   "production.md": {
     sections: {
-      "Going to production": "It needs accounts at Cloudflare, Upstash and Neon.",
+      Deploy: "It needs accounts at Cloudflare, Upstash and Neon.",
       "Change a setting": "It waits for a deploy to spread, whereas a local one is immediate.",
     },
     commands: {
@@ -43,12 +45,10 @@ export const NOT_REHEARSED: Readonly<Record<string, Omissions>> = {
       "Choose which backup to restore":
         "It links to other procedures, and to restores that only Upstash and Neon can run.",
       "When a provider fails over": "It describes a loss that has no remedy.",
-      "Three databases": "It describes guarantees, which the patterns' rollback tests check.",
     },
     commands: {
       "npx wrangler tail --search outbox_stalled":
         "It needs a Worker at Cloudflare. A slow rehearsal searches the local log instead.",
-      "kv GET /coordinator-ring/ring/events": "It is no step, and only shows what has happened.",
     },
   },
 };

@@ -1,4 +1,4 @@
-/** The Sentry recipe of docs/tracing.md, as it stands, with the real SDK and a local collector. */
+/** The Sentry recipe of docs/on-call.md, as it stands, with the real SDK and a local collector. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
@@ -18,7 +18,7 @@ const TIMEOUT_MS = 10 * 60_000;
 const isSelected = /\b(?:all|sentry)\b/.test(process.env["FRAMEWORKS"] ?? "");
 
 async function bundleRecipe(): Promise<string> {
-  const blocks = readRepositoryFile("docs/tracing.md").matchAll(/```js\n(.*?)```/gs);
+  const blocks = readRepositoryFile("docs/on-call.md").matchAll(/```js\n(.*?)```/gs);
   const [entry = "", middleware] = [...blocks].map(([, code]) => code);
   const app = `import * as Sentry from "@sentry/cloudflare";
     import { patterns } from "edge-kv-patterns";

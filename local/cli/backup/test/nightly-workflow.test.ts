@@ -1,4 +1,4 @@
-/** @module Runs the export step of `docs/nightly-backups.md`, as it stands there, against a Worker with a tooling mount. */
+/** @module Runs the export step of `examples/nightly-backup.yml` against a Worker with a tooling mount. */
 import { execFile } from "node:child_process";
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -9,8 +9,8 @@ import { bundleSource } from "../../../testing/processes/bundle-source.ts";
 import { moduleWorker, QUIET, startMiniflare } from "../../../testing/processes/miniflare.ts";
 import { createTempDir } from "../../../testing/temp-dir.ts";
 
-const PAGE = readFileSync(join(ROOT, "docs/nightly-backups.md"), "utf8");
-const [, STEP_ENV = "", SCRIPT] = /name: Export\n(.*?)run: \|\n(.*?)- name:/s.exec(PAGE) ?? [];
+const WORKFLOW = readFileSync(join(ROOT, "examples/nightly-backup.yml"), "utf8");
+const [, STEP_ENV = "", SCRIPT] = /name: Export\n(.*?)run: \|\n(.*?)- name:/s.exec(WORKFLOW) ?? [];
 const CUSTOMER = "ann-smith";
 const FAILED = "::error::The export failed. Run it on your machine to see why.";
 
@@ -90,5 +90,5 @@ it.for([
 });
 
 it("tells restic to leave no erased data in the bucket", () => {
-  expect(PAGE).toMatch(/restic forget .* --prune --max-unused 0$/m);
+  expect(WORKFLOW).toMatch(/restic forget .* --prune --max-unused 0$/m);
 });

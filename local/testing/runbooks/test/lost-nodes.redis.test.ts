@@ -25,7 +25,7 @@ async function writeToBoth(app: Deployment, value: string): Promise<void> {
 
 const empty = (...databases: Database[]) => Promise.all(databases.map((one) => one.restore([])));
 
-rehearse("recovery.md", "Lost nodes", (page) => {
+rehearse("databases.md", "Lost nodes", (page) => {
   const ring = (app: Deployment) => app.json(page.command("GET /coordinator-ring"));
   const recover = (app: Deployment) => app.json(page.command("recover"));
   async function repair(app: Deployment) {
@@ -100,7 +100,7 @@ rehearse("recovery.md", "Lost nodes", (page) => {
   });
 });
 
-rehearse("recovery.md", "Bootstrap", (page) => {
+rehearse("databases.md", "Bootstrap", (page) => {
   it.for([
     ["coordinator-ring", "ring"],
     ["quorum-consistency", "quorum"],

@@ -41,7 +41,7 @@ async function statesOf(app: Deployment, page: Procedure): Promise<string[]> {
   return [primary, ...replicas].map(({ state }) => state);
 }
 
-rehearse("recovery.md", "Promote a replica", (page) => {
+rehearse("databases.md", "Promote a replica", (page) => {
   const failOver = (app: Deployment) => app.json(page.command(/failover$/, { ID: "shard-1" }));
   const acceptLoss = (app: Deployment) => app.json(page.command("acceptLoss", { ID: "shard-1" }));
 
@@ -76,7 +76,7 @@ rehearse("recovery.md", "Promote a replica", (page) => {
   });
 });
 
-rehearse("recovery.md", "Shards that lost data", (page) => {
+rehearse("databases.md", "Shards that lost data", (page) => {
   it("restores the database's backup, without traffic", async ({ app, expect }) => {
     const primary = await app.startRedis();
     await deployShards(app, primary);

@@ -17,7 +17,7 @@ import { startSelfHosted } from "../self-hosted.ts";
 
 const INTACT = { old: KEYS.length };
 const shardsOf = (app: Deployment) => retrying(app.client().shards);
-const promotion = Procedure.of("recovery.md", "Promote a replica");
+const promotion = Procedure.of("databases.md", "Promote a replica");
 
 rehearse("databases.md", "Add or remove a shard", (page) => {
   async function stateOf(app: Deployment, id: string) {

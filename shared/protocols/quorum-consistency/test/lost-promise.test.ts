@@ -76,7 +76,7 @@ describe("a promise that a node has lost", () => {
     expect(kinds).toEqual(["written", "written"]);
   });
 
-  it("lets two callers create the same key after a rollback, as docs/recovery.md warns", async ({
+  it("lets two callers create the same key after a rollback, as docs/databases.md says", async ({
     expect,
   }) => {
     const kinds = (await twoCreations("rollback")).map(({ kind }) => kind);
