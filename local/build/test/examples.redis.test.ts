@@ -172,7 +172,10 @@ describe("the programs of the pages, with the installed package", () => {
   });
 
   it("consume a queue until SIGTERM", async ({ expect }) => {
-    const [, client, consumer] = await readCodeBlocks("docs/guides/external-consumers.md");
+    const blocks = await readCodeBlocks("docs/guides/manage-queues.md");
+    const [client, consumer] = blocks.slice(
+      blocks.findIndex((code) => code.includes("createClient(")),
+    );
     const { url, key } = running.stack;
     const videos = createClient({ url, key }).topic("videos");
     await videos.send({ id: "1", name: "intro" });

@@ -188,13 +188,12 @@ it("sells credits to the holders of API keys", async () => {
 const DUE_TIMER = 'import("edge-kv-patterns").DueTimer';
 /** What a reader adds to `topics` for each page. A page that has its own `Register` is not listed. */
 const TOPICS: Readonly<Record<string, string>> = {
-  "external-consumers": "videos: { id: string; name: string };",
-  "failed-messages": `invitations: { id: string }; texts: unknown; newsletters: unknown;
+  "manage-queues": `invitations: { id: string }; texts: unknown; newsletters: unknown;
     "follow-ups": { id: string; userId: string }; shipments: { orderId: string };
-    alerts: { devices: string[] };`,
-  "manage-queues": "appointments: string;",
+    alerts: { devices: string[] }; appointments: string; videos: { id: string; name: string };`,
   queues: `checkouts: { id: string; item: string }; registrations: { userId: string }; tracking: string;
-    photos: { file: string }; "page-views": { id: string; path: string }; clicks: { page: string };`,
+    photos: { file: string }; "page-views": { id: string; path: string }; clicks: { page: string };
+    "album-photos": { batchId: string; index: number; total: number }; "finished-albums": string;`,
   store: 'signups: { userId: string }; "due-seats": import("edge-kv-patterns").DueTimer;',
   tenants: "confirmations: { tenant: string; key: string }; referrals: { id: string };",
   "customer-webhooks":
