@@ -86,7 +86,7 @@ async function copyByBackup(from: string, to: string) {
 
 /** Runs the function that the guide prints. */
 async function copyByGuide(from: string, to: string) {
-  const guide = readFileSync(join(import.meta.dirname, "../../../docs/guides/workers-kv.md"));
+  const guide = readFileSync(join(import.meta.dirname, "../../../docs/guides/store.md"));
   const source = stripTypeScriptTypes(
     /^async function copyPage.*?^}$/ms.exec(`${guide}`)?.[0] ?? "",
   );
