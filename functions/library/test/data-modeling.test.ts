@@ -20,9 +20,9 @@ beforeAll(async () => {
     .slice(1)
     .join("\n")
     .match(/^(?:import|const key) [^\n]*|^(?:async )?function .*?^}/gms);
-  const [live] = readExamples("recipes/live-updates.md");
+  const [worker] = readExamples("guides/data-modeling.md");
   const source = `${forum?.join("\n")}
-    ${live?.replace("export default", "const app =")}
+    ${worker?.replace("export default app;", "")}
     const values = async (db, kind) => (await db.list({ prefix: key(kind) })).items.map(({ value }) => value);
     const functions = { signUp, addPost, deletePost, postsBy, vote, transfer, addCredits, addTags, values };
     app.post("/deliver", async (c) => {
@@ -38,7 +38,6 @@ beforeAll(async () => {
   const { code } = await transform(source, { loader: "ts" });
   const durableObjects = {
     SSTABLE_STORE: { className: "SstableStore", useSQLite: true },
-    VIEWERS: { className: "Viewers", useSQLite: true },
   };
   const script = await bundleSource(code, { dir: import.meta.dirname });
   miniflare = startMiniflare([{ ...moduleWorker(script), durableObjects }]);
@@ -187,22 +186,4 @@ describe("the forum", () => {
     expect([...first.posts, ...second.posts]).toMatchObject(newest.map((id) => ({ id, tags: [] })));
     expect([first.posts.length, second.cursor]).toEqual([20, null]);
   });
-});
-
-it("the recipe for live updates notifies each viewer who is still connected", async ({
-  expect,
-}) => {
-  const messages: unknown[] = [];
-  const [leaving] = await inParallel(3, async () => {
-    const { webSocket } = await miniflare.dispatchFetch("http://app/live", {
-      headers: { Upgrade: "websocket" },
-    });
-    webSocket?.addEventListener("message", ({ data }) => void messages.push(data));
-    webSocket?.accept();
-    return webSocket;
-  });
-  leaving?.close();
-  await (await miniflare.dispatchFetch("http://app/likes", { method: "POST" })).text();
-  await expect.poll(() => messages).toEqual(["changed", "changed"]);
-  expect(await (await miniflare.dispatchFetch("http://app/likes")).json()).toBe(1);
 });

@@ -126,29 +126,26 @@ export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
       run: request("POST /buy"),
     },
   ],
-  "live-updates": [{ label: "A like", run: request("POST /likes") }],
-  "login-throttling": [
-    {
-      label: "A successful login",
-      run: ({ id, send }) => send("POST /login", `email=${id}&password=right`),
-    },
-  ],
   "prepaid-credits": [
     {
       label: "An answer",
       before: (visitor) => addCredits(visitor).then(() => visitor.send("POST /answers", "hello")),
       run: request("POST /answers", "hello"),
     },
+    {
+      label: "An answer within a budget",
+      worker: "chat-tokens",
+      before: request("POST /chat", "hello"),
+      run: request("POST /chat", "hello"),
+    },
   ],
   "sign-in": [
     { label: "A sign-in", run: signIn },
     { label: "A signed-in request", before: signIn, run: request("GET /me") },
-  ],
-  "token-budget": [
     {
-      label: "An answer",
-      before: request("POST /chat", "hello"),
-      run: request("POST /chat", "hello"),
+      label: "A successful login",
+      worker: "login-account",
+      run: ({ id, send }) => send("POST /login", `email=${id}&password=right`),
     },
   ],
   "weekly-prizes": [{ label: "A score", run: request("POST /scores") }],

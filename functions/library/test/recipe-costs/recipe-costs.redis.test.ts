@@ -22,7 +22,7 @@ import { OPERATIONS, type Operation, type Visitor } from "./operations.ts";
 const ORIGIN = "https://app.example";
 const HEADER =
   "| Operation | Durable Object requests | Rows written | Redis commands |\n|---|--:|--:|--:|\n";
-const CLASSES = ["LimitCounter", "SstableStore", "StreamMonitor", "Viewers"];
+const CLASSES = ["LimitCounter", "SstableStore", "StreamMonitor"];
 /** Work after a response has ended once the counts have not changed for this long. */
 const QUIET_MS = 200;
 const SAMPLES_MAX = 9;
