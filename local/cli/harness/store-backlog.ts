@@ -15,7 +15,7 @@ export interface PendingTimer {
 export interface StoreBacklog {
   /** A sentence for each store that has unsent messages. */
   readonly unsent: readonly string[];
-  /** Soonest first, whether they were sent or not. */
+  /** Soonest first, whether they were sent or not. It omits those whose keys expire first, which are never sent. */
   readonly timers: readonly PendingTimer[];
 }
 
@@ -48,8 +48,13 @@ export async function readBacklog(invoke: Invoke, topic: string): Promise<StoreB
     // The stats do not count timers by topic.
     const read = (cursor?: string) =>
       invoke(`GET ${STORE}/keys`, { path, query: { cursor, limit: 1_000 } });
-    for await (const { key, timer } of allEntries(read, (page) => page.items))
-      if (timer?.topic === topic) timers.push({ store, key, at: timer.at });
+    // Unlike `Date`, this is not affected by a test's fake timers.
+    const readAtMs = Math.floor(performance.timeOrigin + performance.now());
+    for await (const item of allEntries(read, (page) => page.items)) {
+      const { key, timer, expiresInMs = Number.POSITIVE_INFINITY } = item;
+      if (timer?.topic === topic && timer.at < readAtMs + expiresInMs)
+        timers.push({ store, key, at: timer.at });
+    }
   };
   let cursor: string | undefined;
   do {
