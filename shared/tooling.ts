@@ -29,6 +29,9 @@ export const CONSOLE_HEADER = "Kv-Console";
 /** Lists the API key's scopes, separated by spaces, in the response to a console's request, even if that is a 403. */
 export const SCOPES_HEADER = "Kv-Scopes";
 
+/** Says that the reader of a store's snapshot keeps its timers. The `export` command of 0.17.0 would drop them. */
+export const TIMERS_HEADER = "Kv-Keeps-Timers";
+
 /** The path under which the `console` command's server proxies the page's API calls. */
 export const CONSOLE_API_PATH = "/api";
 

@@ -23,6 +23,7 @@ import { type Fetch, pause } from "../../../shared/client/platform/abortable.ts"
 import { clock, random } from "../../../shared/client/platform/platform.ts";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
+import { TIMERS_HEADER } from "../../../shared/tooling.ts";
 import { targetFetch } from "../../command-support/target-fetch.ts";
 import { probeUrl, type SendProbe } from "../target/find-target.ts";
 import { withPatientReads } from "./patient-reads.ts";
@@ -61,7 +62,9 @@ export function connect(
   send: Fetch = targetFetch,
 ): (tenant?: string) => TargetClient {
   const fetch: Fetch = async (address, init) => {
-    const response = await send(address, init).catch((error: unknown) => {
+    // An older service ignores a header, but would reject a query parameter.
+    const headers = { ...init.headers, [TIMERS_HEADER]: "true" };
+    const response = await send(address, { ...init, headers }).catch((error: unknown) => {
       if (hasResponded) log(RETRY_NOTICE);
       throw error;
     });

@@ -5,6 +5,7 @@ import { createClient, type DueTimer } from "../../../shared/client/index.ts";
 import { bundleSource, withLongFirstAttempt } from "../../testing/processes/bundle-source.ts";
 import { moduleWorker, QUIET, startMiniflare } from "../../testing/processes/miniflare.ts";
 import { useStarted } from "../../testing/stores/use-test-stores.ts";
+import { connect } from "../backup/target-client.ts";
 import { drain } from "./drain.ts";
 
 const DAY_MS = 86_400_000;
@@ -70,15 +71,13 @@ const worker = useStarted(
 let tenantsUsed = 0;
 
 function setUp() {
-  const kv = createClient({
-    url: worker.url,
-    key: `${TENANTS[tenantsUsed++]}`,
-    deadlineMs: 60_000,
-  });
+  const key = `${TENANTS[tenantsUsed++]}`;
+  const kv = createClient({ url: worker.url, key, deadlineMs: 60_000 });
   const topic = kv.topic<Partial<DueTimer>>("due-jobs");
   const now = Date.now();
   return {
     kv,
+    key,
     topic,
     now,
     set: (key: string, value: unknown, days: number, store = "jobs") =>
@@ -122,6 +121,36 @@ it("waits for a timer that is due, but with skipDelayed not for a later one", as
   await set("due", "slow", 0);
   expect(await drain(kv, "due-jobs", { ...WAIT, skipDelayed: true })).toEqual([]);
   expect(await keysLeft()).toEqual(["later"]);
+});
+
+it("ignores a timer whose key expires first", async () => {
+  const { kv, now, set, keysSent } = setUp();
+  const timer = { topic: "due-jobs", at: now + 2 * DAY_MS };
+  await kv.store("jobs").set("expiring", 0, { ttlMs: DAY_MS, timer });
+  await kv.store("jobs").set("lasting", 0, { ttlMs: 3 * DAY_MS, timer });
+  await set("later", 0, 3);
+  expect(await drain(kv, "due-jobs", FAST)).toEqual([]);
+  expect(await keysSent()).toEqual(["lasting", "later"]);
+});
+
+it("lists a snapshot's timers only to an export that keeps them", async () => {
+  const { set, key } = setUp();
+  await set("job", 0, 1);
+  const route = "GET /bloom-sstable/stores/{store}/keys";
+  const input = { path: { store: "jobs" }, query: { snapshot: "new" } };
+  const target = { url: worker.url, key };
+  expect((await createClient(target).request(route, input)).error).toMatchObject({
+    code: "bad_query",
+    detail: expect.stringContaining("Update edge-kv-patterns"),
+  });
+  const clientOf = connect({
+    ...target,
+    hasResponded: true,
+    log() {},
+    signal: AbortSignal.any([]),
+  });
+  const { data } = await clientOf().request(route, input);
+  expect(data?.items).toMatchObject([{ timer: { topic: "due-jobs" } }]);
 });
 
 it("names the timer that it has waited for in vain", async () => {
