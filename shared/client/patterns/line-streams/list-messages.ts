@@ -6,9 +6,10 @@ import type { CallOptions } from "../../call/call-types.ts";
 import type { JsonOf } from "../../methods/json-of.ts";
 import { splitOptions } from "../../methods/options.ts";
 import { type PageOptions, type Pages, paginate, type Timing } from "../../methods/pages.ts";
+import { KvError } from "../../problem.ts";
 
 export interface MessageListOptions extends PageOptions {
-  /** Only the messages with this key. A page searches up to 1,000 messages (`inFlight`: 100), so it can be empty without being the last. An API key needs the scope `write`. */
+  /** Only the messages with this key. A page searches up to 1,000 messages (`inFlight`: 100), so it can be empty without being the last. */
   readonly key?: string;
   /** Messages per page, at most 100. Default: 100. */
   readonly limit?: number | undefined;
@@ -35,8 +36,6 @@ export interface ListedMessage<Payload = unknown> {
   key: string | null;
   /** The JSON that was sent. */
   payload: JsonOf<Payload>;
-  /** Present if the API key lacks the scope `write`. `key` and `payload` are then `null`, and `lastError` is absent. */
-  redacted?: true;
   /** When it entered the topic, in Unix milliseconds. */
   producedAt: number;
 }
@@ -63,7 +62,15 @@ export interface InFlightMessage<Payload = unknown> extends ListedMessage<Payloa
 export const TOPIC = "/line-streams/topics/{topic}";
 export const GROUP = "/line-streams/topics/{topic}/groups/{group}";
 
-export function listMessages<Entry>(
+/** The methods' types promise each payload and key, so a page without them is an error. */
+export function requirePayloads(entries: readonly object[]): void {
+  if (!entries.some((entry) => "redacted" in entry)) return;
+  const detail =
+    'Listing payloads needs the scope "write". To list messages without them, use kv.request.';
+  throw new KvError({ code: "missing_scope", status: 403, retryable: false, detail });
+}
+
+export function listMessages<Entry extends object>(
   service: Timing,
   options: MessageListOptions | undefined,
   read: (
@@ -74,7 +81,11 @@ export function listMessages<Entry>(
   return paginate(
     service,
     options,
-    (cursor, deadlineMs) => read({ ...call, deadlineMs, query: { ...query, cursor } }),
+    async (cursor, deadlineMs) => {
+      const page = await read({ ...call, deadlineMs, query: { ...query, cursor } });
+      requirePayloads(page.messages);
+      return page;
+    },
     (page) => page.messages,
   );
 }

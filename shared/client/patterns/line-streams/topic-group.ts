@@ -24,6 +24,7 @@ import {
   listMessages,
   type MessageListOptions,
   type MessagePage,
+  requirePayloads,
 } from "./list-messages.ts";
 import type { Message } from "./message-source.ts";
 import type { Work } from "./poll-loop.ts";
@@ -73,12 +74,12 @@ export interface Group<Payload = unknown> {
    * await mails.discard({ all: true });
    */
   discard(options: DiscardOptions): Promise<{ discarded: number }>;
-  /** Lists the messages that the group has not received yet, by partition and oldest first. */
+  /** Lists the messages that the group has not received yet, by partition and oldest first. An API key needs both `read` and `write`. */
   waiting(
     options?: MessageListOptions,
   ): Pages<MessagePage<ListedMessage<Payload>>, ListedMessage<Payload>>;
   /**
-   * Lists the messages that the group has received and not finished, oldest first.
+   * Lists the messages that the group has received and not finished, oldest first. An API key needs both `read` and `write`.
    *
    * @example
    * for await (const { state, lastError } of mails.inFlight({ key: customerId }))
@@ -167,8 +168,6 @@ export type DeadLetter<Payload = unknown> = {
   key: string | null;
   /** The JSON that was sent. */
   payload: JsonOf<Payload>;
-  /** Present if the API key lacks the scope `write`. `key` and `payload` are then `null`, and `lastError` is absent. */
-  redacted?: true;
   /** How often it was delivered. */
   deliveries: number;
   /** The consumer that received it last. */
@@ -232,13 +231,16 @@ export function createGroup(
       return paginate(
         service,
         options,
-        (cursor, deadlineMs) =>
-          invoke(`GET ${GROUP}/dead-letters`, {
+        async (cursor, deadlineMs) => {
+          const page = await invoke(`GET ${GROUP}/dead-letters`, {
             ...call,
             deadlineMs,
             path,
             query: { ...query, cursor },
-          }),
+          });
+          requirePayloads(page.deadLetters);
+          return page;
+        },
         (page) => page.deadLetters,
       );
     },
