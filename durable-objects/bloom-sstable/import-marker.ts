@@ -80,7 +80,7 @@ export class ImportMarker {
   }
 
   /** Whether a snapshot may have only a part of the import, which may have been completed since. */
-  isUnfinishedIn(snapshot = Number.POSITIVE_INFINITY): boolean {
+  isUnfinishedIn(snapshot: number = Number.POSITIVE_INFINITY): boolean {
     const { startedAtMs = 0, endSequence = 0 } = this.#marker ?? {};
     return this.isUnfinished || (snapshot >= sequenceAt(startedAtMs, 0) && snapshot < endSequence);
   }
