@@ -126,7 +126,10 @@ it("waits for a timer that is due, but with skipDelayed not for a later one", as
 it("ignores a timer whose key expires first", async () => {
   const { kv, now, set, keysSent } = setUp();
   const timer = { topic: "due-jobs", at: now + 2 * DAY_MS };
-  await kv.store("jobs").set("expiring", 0, { ttlMs: DAY_MS, timer });
+  const expiring = { ttlMs: DAY_MS, timer };
+  await expect(kv.store("jobs").set("expiring", 0, expiring)).rejects.toThrow("ends too soon");
+  await kv.store("jobs").set("expiring", 0, { timer });
+  await kv.store("jobs").set("expiring", 0, { ttlMs: DAY_MS });
   await kv.store("jobs").set("lasting", 0, { ttlMs: 3 * DAY_MS, timer });
   await set("later", 0, 3);
   expect(await drain(kv, "due-jobs", FAST)).toEqual([]);

@@ -8,8 +8,8 @@ import { asRecord } from "../../kernel/as-record.ts";
 import { describeKind, isKey, KEY_RULE } from "../../kernel/key-rule.ts";
 import { badOption, checkOptions, checkRecord, mistake } from "./unknown-options.ts";
 
-/** Returns the argument that the method gets. @throws KvError */
-export type Rule = (argument: unknown, method: string) => unknown;
+/** Returns the argument that the method gets. The rule of a field also gets its `siblings`. @throws KvError */
+export type Rule = (argument: unknown, method: string, siblings?: unknown) => unknown;
 
 /** The rules of each method's parameters. `slips.worker.test.ts` fails if a public method has none. */
 export type Signatures = Readonly<Record<string, readonly Rule[]>>;
@@ -65,7 +65,7 @@ function fieldsRule(
     check(method, argument, known);
     for (const name in nested) {
       const value = asRecord(argument)[name];
-      if (value !== undefined) nested[name]?.(value, `${method}'s ${name}`);
+      if (value !== undefined) nested[name]?.(value, `${method}'s ${name}`, argument);
     }
     return argument;
   };

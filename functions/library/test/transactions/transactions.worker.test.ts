@@ -268,6 +268,10 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     ["cannot hold this Map", (tx) => tx.set("a", new Map())],
     ["cannot hold undefined", (tx) => tx.send({ ...MESSAGE, payload: undefined })],
     ["not in seconds", (tx) => tx.set("a", 1, { timer: { topic: "a", at: SECONDS } })],
+    [
+      "ttlMs ends too soon",
+      (tx) => tx.set("a", 1, { ttlMs: 60_000, timer: { topic: "a", at: Date.now() + 60_000 } }),
+    ],
     ["not in seconds", (tx) => tx.send({ ...MESSAGE, deliverAt: new Date(SECONDS) })],
   ])("throws %j before anything reaches the store", async ([detail, work]) => {
     const { db, requests } = open();

@@ -8,6 +8,7 @@ import type { OutgoingMessage } from "../../methods/outgoing-message.ts";
 import type { Rule } from "../../methods/signature.ts";
 import { escapeName, originalName } from "../../methods/stored-name.ts";
 import { badOption, checkRecord } from "../../methods/unknown-options.ts";
+import { wallClock } from "../../platform/platform.ts";
 import type { Registered } from "../../register.ts";
 
 /**
@@ -45,7 +46,10 @@ export type StoredTimer = {
   at: number;
 };
 
-export const timerRule: Rule = (timer, method) => {
+/** A key must outlive its timer by this long, or it could expire before the message is sent. */
+const EXPIRY_MARGIN_MS = 1_000;
+
+export const timerRule: Rule = (timer, method, write) => {
   if (timer === null) return timer;
   checkRecord(method, timer, ["topic", "at"]);
   const { topic, at } = asRecord(timer);
@@ -53,15 +57,21 @@ export const timerRule: Rule = (timer, method) => {
   if (topic === undefined || topic === "") throw reject("topic is missing");
   if (escapeName(`${topic}`).length > NAME_LENGTH_MAX)
     throw reject(`topic must have at most ${NAME_LENGTH_MAX} characters once it is escaped`);
-  // The service checks the format of a text.
   const isText = typeof at === "string" && Number.isNaN(Number(at));
-  // biome-ignore lint/style/noRestrictedGlobals: parsing reads no clock
-  if (isText && !(Date.parse(at) < LIMITS.earliestTimeMs)) return timer;
   const isTime = typeof at === "number" || Object.prototype.toString.call(at) === "[object Date]";
   if (!isTime && !isText)
     throw reject(`at must be a Date, a number or ISO 8601, not ${describeKind(at)}`);
-  if (Number.isFinite(Number(at)) && Number(at) >= LIMITS.earliestTimeMs) return timer;
-  throw reject("at must be a time in Unix milliseconds, not in seconds or from now");
+  // biome-ignore lint/style/noRestrictedGlobals: parsing reads no clock
+  const atMs = isText ? Date.parse(at) : Number(at);
+  // The service checks the format of a text.
+  if (atMs < LIMITS.earliestTimeMs || !(isText || Number.isFinite(atMs)))
+    throw reject("at must be a time in Unix milliseconds, not in seconds or from now");
+  const { ttlMs } = asRecord(write);
+  if (typeof ttlMs === "number" && wallClock() + ttlMs < atMs + EXPIRY_MARGIN_MS)
+    throw reject(
+      "ttlMs ends too soon, and a timer ends with its key. Omit ttlMs, and delete the key in the handler",
+    );
+  return timer;
 };
 
 export function toWireTimer({ topic, at }: Timer): { topic: string; at: string | number } {

@@ -154,6 +154,11 @@ function rethrowRestated(error: unknown): never {
     const detail = `The transaction may have been applied, so run it again only if it can tell that from what it reads. Its commit failed with: ${error.detail}`;
     throw new KvError({ ...problem, detail, retryable: false });
   }
+  if (problem.code === "out_of_range") {
+    const detail =
+      "An increment would take the counter that problem.key names below min or above max, so the transaction changed nothing.";
+    throw new KvError({ ...problem, detail });
+  }
   const detail = CALL_NAMES.reduce(
     (text, [path, call]) => text.replace(path, call),
     problem.detail,
