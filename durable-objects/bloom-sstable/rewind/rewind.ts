@@ -37,8 +37,8 @@ export interface RewindDeps {
   readonly sequence: () => number | null;
   /** When `destroy` was called, while its quarantine lasts. */
   readonly destroyedAtMs: () => number | undefined;
-  /** When the store was last erased, however long ago, or 0. It takes a call to another object. */
-  readonly erasedAtMs: () => Promise<number>;
+  /** When the store was last erased, however long ago: 0 if never, null if unknown. It takes a call to another object. */
+  readonly erasedAtMs: () => Promise<number | null>;
   readonly register: () => Promise<void>;
 }
 
@@ -64,6 +64,7 @@ export type PlanResult =
       readonly undo: string;
       readonly sequence: number | null;
       readonly rewoundAt: number | null;
+      readonly erasedAt: number | null;
     }
   | { readonly kind: "has_bucket" | "destroyed" }
   | NoHistory;
@@ -84,13 +85,15 @@ export async function planRewind(
 ): Promise<PlanResult> {
   const { ctx, clock } = deps;
   if (deps.hasBucket) return { kind: "has_bucket" };
-  // Read first, so that a write which the undo bookmark may lack makes the plan fail.
+  const erasedAt = await deps.erasedAtMs();
+  // Read before the bookmarks, so that a write which the undo bookmark may lack makes the plan fail.
   const sequence = deps.sequence();
   const bookmarks = await findBookmarks(ctx, to, clock());
   if (deps.destroyedAtMs() !== undefined) return { kind: "destroyed" };
   if (bookmarks.kind !== "found") return bookmarks;
   const rewoundAt = ctx.storage.kv.get<number>(REWOUND_AT_KEY) ?? null;
-  const result = { kind: "planned", undo: sign(ctx, bookmarks.now), sequence, rewoundAt } as const;
+  const undo = sign(ctx, bookmarks.now);
+  const result = { kind: "planned", undo, sequence, rewoundAt, erasedAt } as const;
   if (dryRun) return { ...result, plan: null };
   const earlier = ctx.storage.kv.get<SavedPlan>(PLAN_KEY)?.ids ?? [];
   const id = Math.max(clock(), (earlier.at(-1) ?? 0) + 1);
@@ -104,7 +107,7 @@ const idOf = ({ ctx }: RewindDeps, plan: string) => Number(verify(ctx, plan) ?? 
 export async function getPlanState(deps: RewindDeps, plan: string): Promise<PlanState> {
   const state = readPlanState(deps, plan);
   // After its quarantine, only the list of erased stores knows of a `destroy`.
-  const isHidden = state.kind === "rewound" && (await deps.erasedAtMs()) >= idOf(deps, plan);
+  const isHidden = state.kind === "rewound" && ((await deps.erasedAtMs()) ?? 0) >= idOf(deps, plan);
   return isHidden ? { kind: "unknown" } : state;
 }
 

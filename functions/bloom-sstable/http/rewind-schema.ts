@@ -39,6 +39,10 @@ export const PLAN_REWIND = {
           .int()
           .nullable()
           .meta({ description: "When the store was last rewound, in Unix milliseconds" }),
+        erasedAt: z.int().nullable().meta({
+          description:
+            "When the store was last erased, in Unix milliseconds: 0 if never, null if the list of erased stores is damaged",
+        }),
       }),
     },
   },

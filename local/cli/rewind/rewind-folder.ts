@@ -29,6 +29,8 @@ const Bookmark = z.object({
   bookmark: z.string(),
   /** The store's last write at the bookmark. */
   version: z.string(),
+  /** When the store had last been erased, at the bookmark: 0 if never, null if unknown. */
+  erasedAt: z.number().nullable(),
   /** The plan that the bookmark undoes. Null in a mark. */
   plan: z.string().nullable(),
   /** The store's last write after the rewind. Only a run that has finished the whole rewind records it. */

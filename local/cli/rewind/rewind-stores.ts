@@ -132,7 +132,8 @@ async function makePlans(backup: BackupOptions, moves: readonly Move[]) {
       const plan = await planRewind(backup, move, { to: move.to, dryRun: false });
       // A killed run's last request may have arrived since the survey. From now on, the store would reject it.
       if (await wasRewound(backup, earlier.get(keyOf(move)))) alreadyRewound += 1;
-      else plans.push(plan);
+      else if (plan.erasedAt === move.erasedAt) plans.push(plan);
+      else backup.log(`${label(move)} was not rewound. It has been erased since the preview.`);
     },
     onFailure: (move, { message }) => backup.log(`${label(move)} was not rewound. ${message}`),
   });

@@ -70,8 +70,8 @@ export async function planRewind(
     { path: { store }, body },
   );
   if (data === undefined) throw new ServiceFailed(error);
-  const { undo: bookmark, version, plan, rewoundAt } = data;
-  return { tenant, store, bookmark, version: version ?? "0", plan, rewoundAt };
+  const { undo: bookmark, version, plan, rewoundAt, erasedAt } = data;
+  return { tenant, store, bookmark, version: version ?? "0", plan, rewoundAt, erasedAt };
 }
 
 export async function getPlanState({ clientOf }: BackupOptions, { tenant, store, plan }: Bookmark) {

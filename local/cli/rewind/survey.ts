@@ -20,6 +20,8 @@ const CLOCKED_SINCE_MS = Date.UTC(2020, 0);
 
 export interface Move extends StoreName {
   readonly to: number | string;
+  /** The last erasure that the preview has taken into account. */
+  readonly erasedAt: number | null;
 }
 
 const SKIP_REASONS = {
@@ -35,6 +37,9 @@ type SkipReason = keyof typeof SKIP_REASONS;
 /** The same command may be an accidental repeat, or the answer to a second fault. */
 const MOVED_ON =
   "was rewound by an earlier run, and has changed since. To rewind it again, name a new folder after the options.";
+
+const MAY_BE_ERASED =
+  "may have been erased since then: the list of erased stores is damaged. To rewind it, name it with --store.";
 
 export function describeLastWrite(version: string): string {
   if (version === "0") return "It has never been written to.";
@@ -62,6 +67,7 @@ export async function surveyStores(
     async run(store) {
       const result = await surveyStore(backup, store, { goal, earlier: earlier.get(keyOf(store)) });
       if (result === "moved_on") fail(store, MOVED_ON);
+      else if (result === "may_be_erased") fail(store, MAY_BE_ERASED);
       else if (typeof result === "string") skip(store, result);
       else moves.push(result);
     },
@@ -106,7 +112,7 @@ async function surveyStore(
   backup: BackupOptions,
   store: StoreName,
   { goal, earlier }: { readonly goal: Goal; readonly earlier: Bookmark | undefined },
-): Promise<Move | SkipReason | "moved_on"> {
+): Promise<Move | SkipReason | "moved_on" | "may_be_erased"> {
   if (earlier?.landed !== undefined) {
     const now = await planRewind(backup, store, { to: null, dryRun: true });
     return now.version === earlier.landed ? "done" : "moved_on";
@@ -125,12 +131,27 @@ async function surveyStore(
   }
   const current = await planRewind(backup, store, { to, dryRun: true });
   if (current.version === saved?.version) return "unchanged";
+  const { erasedAt } = current;
+  // Comparing with the bookmark's own record needs no clock.
+  const isErased =
+    goal.kind === "time" ? (erasedAt ?? 0) > goal.atMs : erasedAt !== saved?.erasedAt;
+  if (erasedAt === null || isErased) {
+    if (backup.store === undefined) return erasedAt === null ? "may_be_erased" : "erased";
+    const verb = erasedAt === null ? "may have been" : "was";
+    backup.log(
+      `${label(store)} ${verb} erased since then. A rewind can bring the erased data back.`,
+    );
+  }
   const later = await findLaterKeys(backup, store, { version, examplesMax: EXAMPLES_MAX });
   const examples = later.examples.map((key) => JSON.stringify(key));
   if (later.count > examples.length) examples.push("…");
   const keys = formatCount(later.count, "key") + (later.count ? ` (${examples.join(", ")})` : "");
-  backup.log(`${label(store)} has ${keys} written since. ${describeLastWrite(current.version)}`);
-  return { ...store, to };
+  const change =
+    later.count === 0 && Number(current.version) > version
+      ? "has changed since, but has no newer key, so keys were probably deleted"
+      : `has ${keys} written since`;
+  backup.log(`${label(store)} ${change}. ${describeLastWrite(current.version)}`);
+  return { ...store, to, erasedAt };
 }
 
 /** A store that cannot tell may have been rewound, so it can be undone, and is not rewound twice. */

@@ -162,6 +162,43 @@ it("a finished rewind is not reported as done after the store has moved on", asy
   expect((await rewind(app, `--all --to ${time} again`)).exitCode).toBe(0);
 });
 
+describe("a store that was erased, and then written to", () => {
+  async function eraseAndReuse(app: Deployment) {
+    const store = app.client().store("orders");
+    await store.destroy();
+    await callObject(app, "main/orders", "endQuarantine").catch(() => {});
+    await store.set("fresh", 1);
+  }
+  const SKIPPED = /\(main\/orders\): erased since then/;
+
+  it("comes back only by name, from a time, a mark or an undo", async ({ app, expect }) => {
+    const { store, time } = await breakStore(app);
+    await rewind(app, "--all --mark before");
+    expect((await rewind(app, `--all --to ${time} first`)).exitCode).toBe(0);
+    await eraseAndReuse(app);
+    for (const args of [`--all --to ${time}`, "--all --to before", "--undo first"]) {
+      const { exitCode, text } = await rewind(app, args);
+      expect([await store.get("state"), await store.get("fresh")], args).toEqual([null, 1]);
+      expect([exitCode, text]).toEqual([0, expect.stringMatching(SKIPPED)]);
+    }
+    const { text } = await rewind(app, "--store orders --to before");
+    expect(text).toContain("main/orders was erased since then.");
+    expect(await store.get("state")).toBe("bad");
+  });
+
+  it("is rewound to a moment after the erasure like any other", async ({ app, expect }) => {
+    const { store } = await breakStore(app);
+    await eraseAndReuse(app);
+    const time = await checkpoint(app, "main/orders");
+    await rewind(app, "--all --mark after");
+    for (const to of [time, "after"]) {
+      await store.clear();
+      expect((await rewind(app, `--all --to ${to}`)).text).toContain("keys were probably deleted");
+      expect([await store.get("state"), await store.get("fresh")]).toEqual([null, 1]);
+    }
+  });
+});
+
 describe("a plan", () => {
   it("is applied once, and its result survives later plans", async ({ app, expect }) => {
     const { store, bookmark } = await breakStore(app);
