@@ -45,7 +45,12 @@ const COMMAND = {
       value: "COMMIT",
       help: "the new version (default: the working tree)",
     },
-    only: { kind: "text", value: "a,b", help: "patterns or rows to measure (default: all)" },
+    only: {
+      kind: "text",
+      value: "a,b",
+      isList: true,
+      help: "patterns or rows to measure (default: all)",
+    },
     pairs: { kind: "number", value: "N", help: "number of process pairs to measure", default: 5 },
     seconds: { kind: "number", value: "S", help: "duration of the first measurement", default: 1 },
     steady: {

@@ -36,6 +36,7 @@ const { options, operands, given } = readCommandLine({
     scopes: {
       kind: "text",
       value: "LIST",
+      isList: true,
       default: SCOPES_DEFAULT.join(),
       help: `what the API key may do: any of ${SCOPES.join(", ")}`,
     },

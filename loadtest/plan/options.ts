@@ -86,6 +86,7 @@ const COMMAND = {
     pattern: {
       kind: "text",
       value: "a,b",
+      isList: true,
       help: "patterns to measure (default: all whose databases the target has)",
     },
     target: {

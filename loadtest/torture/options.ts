@@ -29,11 +29,13 @@ const COMMAND = {
     faults: {
       kind: "text",
       value: "a,b",
+      isList: true,
       help: "only these faults (default: all that the pattern's guarantees cover)",
     },
     nodes: {
       kind: "text",
       value: "a,b",
+      isList: true,
       help: "only these nodes, such as node-1,node-2 (default: all of the pattern's nodes)",
     },
     "at-once": {

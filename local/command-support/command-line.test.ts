@@ -12,6 +12,7 @@ const COMMAND = {
     data: { kind: "text", value: "DIR", help: "a folder" },
     env: { kind: "text", value: "NAME", canBeEmpty: true, help: "a name, or none" },
     times: { kind: "number", value: "N", range: [1, 3], help: "a few" },
+    with: { kind: "text", value: "A,B", isList: true, help: "some names" },
     quiet: { kind: "flag", short: "q", help: "say less" },
   },
 } as const;
@@ -35,11 +36,11 @@ describe("parseCommandLine", () => {
     });
   });
 
-  it("notes an option whose earlier value is dropped", ({ expect }) => {
-    expect(parseCommandLine(COMMAND, ["--data", "a", "--data=b", "-q", "-q"])).toMatchObject({
-      options: { data: "b" },
-      given: new Set(["data", "quiet"]),
-      notes: ["--data is given more than once. Only the last value is used."],
+  it("accepts a repeated option if no value is lost", ({ expect }) => {
+    const argv = ["--data", "a", "--data=a", "-q", "-q", "--with", "b", "--with", "c,d"];
+    expect(parseCommandLine(COMMAND, argv)).toMatchObject({
+      options: { data: "a", with: "b,c,d" },
+      given: new Set(["data", "quiet", "with"]),
     });
   });
 
@@ -70,6 +71,8 @@ describe("parseCommandLine", () => {
     [["--data", ""], "--data needs a value: --data DIR"],
     [["--times", "9"], "--times must be between 1 and 3, not 9."],
     [["--quiet=yes"], "--quiet takes no value."],
+    [["--data", "a", "--data=b"], "--data is given more than once. Keep only one."],
+    [["--port", "8787", "--port", "1"], "--port is given more than once. Keep only one."],
     [["stray"], 'Unexpected argument "stray".'],
   ] as const)("rejects %j with the message %s", ([argv, message], { expect }) => {
     expect(parseCommandLine(COMMAND, argv)).toEqual({ kind: "wrong", message });

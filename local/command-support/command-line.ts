@@ -73,7 +73,7 @@ export interface Parsed<Options extends Readonly<Record<string, OptionSpec>>> {
 export type ParseOutcome<Options extends Readonly<Record<string, OptionSpec>>> =
   | { readonly kind: "help"; readonly text: string }
   | { readonly kind: "wrong"; readonly message: string }
-  | ({ readonly kind: "run"; readonly notes: readonly string[] } & Parsed<Options>);
+  | ({ readonly kind: "run" } & Parsed<Options>);
 
 const ignoreError = () => undefined;
 
@@ -89,10 +89,7 @@ export function readCommandLine<const Options extends Readonly<Record<string, Op
   // `| head` closes the pipe early, which is not an error.
   process.stdout.off("error", ignoreError).on("error", ignoreError);
   const outcome = parseCommandLine(command, argv);
-  if (outcome.kind === "run") {
-    for (const note of outcome.notes) process.stderr.write(`note: ${note}\n`);
-    return outcome;
-  }
+  if (outcome.kind === "run") return outcome;
   if (outcome.kind === "help") {
     process.stdout.write(outcome.text);
     process.exit(0);
@@ -131,7 +128,6 @@ export function parseCommandLine<const Options extends Readonly<Record<string, O
   const values: Record<string, unknown> = defaults(command.options);
   const operands: string[] = [];
   const given = new Set<string>();
-  const notes: string[] = [];
   for (const token of tokens) {
     if (token.kind === "positional") operands.push(token.value);
     if (token.kind !== "option") continue;
@@ -139,9 +135,8 @@ export function parseCommandLine<const Options extends Readonly<Record<string, O
     if (read.kind === "wrong") return read;
     const [spec, previousValue] = [command.options[token.name], values[token.name]];
     const isAppended = spec?.kind === "text" && spec.isList && given.has(token.name);
-    // Repeating an option is allowed, so that users can override one that a script in package.json sets.
     if (given.has(token.name) && !isAppended && previousValue !== read.value)
-      notes.push(`--${token.name} is given more than once. Only the last value is used.`);
+      return { kind: "wrong", message: `--${token.name} is given more than once. Keep only one.` };
     given.add(token.name);
     values[token.name] = isAppended ? `${previousValue},${read.value}` : read.value;
   }
@@ -150,7 +145,7 @@ export function parseCommandLine<const Options extends Readonly<Record<string, O
     return { kind: "wrong", message: `Unexpected argument "${operand}".` };
   }
   const options = values as Parsed<Options>["options"];
-  return { kind: "run", options, given, operands, passedOn, notes };
+  return { kind: "run", options, given, operands, passedOn };
 }
 
 function defaults(options: Readonly<Record<string, OptionSpec>>): Record<string, unknown> {

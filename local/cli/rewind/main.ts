@@ -29,6 +29,7 @@ const { options, operands } = readCommandLine({
     tenant: {
       kind: "text",
       value: "A,B",
+      isList: true,
       help: "only these tenants (default with --store: the API key's own)",
     },
     yes: { kind: "flag", help: "do not ask for confirmation" },

@@ -143,7 +143,8 @@ describe("the command line of redis-http", () => {
       ],
     ];
     for (const [args, message] of cases) {
-      const { text, exit } = run("--http-port", "0", ...args);
+      const port = args.includes("--http-port") ? [] : ["--http-port", "0"];
+      const { text, exit } = run(...port, ...args);
       expect(await exit).toEqual([1, null]);
       expect(text.err).toMatch(message);
       expect(text.err).not.toMatch(/wrong@|right@/);
