@@ -153,7 +153,7 @@ export async function applyRewind(
     });
     // `abort` drops what is not on disk yet.
     await storage.sync();
-    ctx.abort("The store is being rewound.");
+    ctx.abort(`The store ${ctx.id.name ?? ctx.id} is being rewound. This restart is expected.`);
     return { kind: "unknown" };
   });
 }

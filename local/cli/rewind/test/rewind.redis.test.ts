@@ -119,7 +119,7 @@ describe("rewind refuses, and changes nothing", () => {
     const other = await app
       .client()
       .request(PLAN, { path: { store: "other" }, body: { to: bookmark } });
-    expect(other.error?.detail).toContain("is not a bookmark of this store");
+    expect(other.error?.detail).toMatch(/is not a bookmark of this store.*INSTANCE/);
     expect((await apply(app, await plan(app, bookmark), "other")).error?.code).toBe("bad_name");
     writeFileSync(join(app.dir, "notes.txt"), "");
     expect((await rewind(app, `--all --to ${time} .`)).text).toContain("Choose another folder");
