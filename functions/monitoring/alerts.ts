@@ -42,7 +42,7 @@ const CAUSE_DETAILS: Readonly<Record<string, string>> = {
 
 // @alert wrong_secret, not_configured: A feature fails: a secret, variable or Durable Object is missing or malformed |
 //   The response's `configuration`, or the log, names it. Run `npx wrangler secret put NAME`, correct the variable or
-//   [declare the Durable Object](docs/getting-started.md#durable-objects), then deploy
+//   [declare the Durable Object](docs/add-to-your-worker.md#durable-objects), then deploy
 // @alert usage_error: A route or handler fails: the library throws for a mistake in your code or configuration | Search
 //   the log for `usage_error`, and make the change that it names. Roll back if it followed a deployment
 // @alert redis_empty: Everyone is signed out, and boards are empty | [Restore the main
@@ -56,7 +56,7 @@ const CAUSE_DETAILS: Readonly<Record<string, string>> = {
 //   `maxLength`](docs/guides/queues.md#set-a-retention)
 // @alert dead_letters: A job has failed for good | Read `lastError` with `kv GET
 //   /line-streams/topics/TOPIC/groups/GROUP/dead-letters`, and fix the cause. Then
-//   [redrive](docs/guides/failed-messages.md#redrive-dead-letters) up to 1,000 with `kv POST
+//   [redrive](docs/guides/manage-queues.md#redrive-dead-letters) up to 1,000 with `kv POST
 //   /line-streams/topics/TOPIC/groups/GROUP/dead-letters/redrive -d '{}'`, or delete one with `kv POST
 //   /line-streams/topics/TOPIC/groups/GROUP/dead-letters/discard -d '{"ids":["ID"]}'`
 // @alert outbox_stalled: Writes succeed, but their jobs do not start | [Unblock the store's

@@ -13,7 +13,7 @@ export * from "./browser.ts";
  * A call makes up to six attempts within its deadline, with exponential backoff that respects `Retry-After`. It retries
  * network failures, timeouts and other `retryable` errors. A write that may have been applied is retried only if it has
  * an idempotency key or is naturally idempotent. In a known outage, calls give up early or, if you set `deadlineMs`, keep
- * trying until then: see `docs/failure-modes.md#when-a-store-fails`.
+ * trying until then: see `docs/guides/errors.md#when-a-store-fails`.
  *
  * Calls bypass HTTP caches, so Next.js renders a page that uses the client on each request, not at build time.
  *

@@ -17,7 +17,7 @@ const problem = defineProblems({
     outcome: "not_applied",
   },
   // @error too_few_replicas: At least two of the key's three nodes are down or have lost their data. Bring them back
-  //   and retry, or [recover the ring](docs/recovery.md#lost-nodes) if they are empty or were restored.
+  //   and retry, or [recover the ring](docs/databases.md#lost-nodes) if they are empty or were restored.
   too_few_replicas: {
     status: 503,
     title: "Too few replicas",

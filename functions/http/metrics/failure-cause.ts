@@ -30,17 +30,17 @@ interface FailedCall {
 // @alert durable_object_full: Writes fail at an object's storage limit | If on the Free plan, upgrade. A rate limiter
 //   recovers as its counters expire
 // @alert redis_unavailable, postgres_unavailable, durable_object_unavailable, deadline, invalidation_pending: Calls
-//   [wait, then fail](docs/failure-modes.md#how-long-a-call-waits): usually, a store or two nodes are down, slow or
+//   [wait, then fail](docs/guides/errors.md#how-long-a-call-waits): usually, a store or two nodes are down, slow or
 //   overloaded | Check the error's `detail`, the provider and [your timeouts](docs/on-call.md#short-timeouts). For a
-//   shard, [promote a replica](docs/recovery.md#promote-a-replica). Upstash may have [deleted an idle
-//   database](docs/production.md#free-plan-limits)
+//   shard, [promote a replica](docs/databases.md#promote-a-replica). Upstash may have [deleted an idle
+//   database](docs/costs.md#free-plan-limits)
 // @alert postgres_empty: Items are missing: their table was not found, so an empty one was created | Check
 //   `DATABASE_URL`, and whether the table was renamed or left the role's search path. Otherwise, [restore at
 //   Neon](docs/recovery.md#choose-which-backup-to-restore). **The alert clears even if the data is still missing**
 // @alert data_lost: One shard's keys fail: it is empty, or has the wrong address | [Recover the
-//   shard](docs/recovery.md#shards-that-lost-data)
+//   shard](docs/databases.md#shards-that-lost-data)
 // @alert too_few_nodes, too_few_replicas, no_leader: Keys or locks fail: usually, two of three nodes are down or empty
-//   | Bring one back. If they are empty or restored, see [Lost nodes](docs/recovery.md#lost-nodes)
+//   | Bring one back. If they are empty or restored, see [Lost nodes](docs/databases.md#lost-nodes)
 // @alert other_members: Quorum keys fail: a node's id in `REDIS_NODES` has changed | Restore the previous ids. To
 //   replace a database, [move the node](docs/databases.md#move-a-node)
 // @alert corrupt, stalled: Some keys or all writes of a sorted store fail: it is damaged, overloaded or nearly full, or

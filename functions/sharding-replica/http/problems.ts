@@ -64,7 +64,7 @@ export const problem = defineProblems({
     outcome: "not_applied",
   },
   // @error no_candidate: No replica of the shard is reachable, writable and up to date enough to be promoted. Check the
-  //   replicas, then [promote one](docs/recovery.md#promote-a-replica) again.
+  //   replicas, then [promote one](docs/databases.md#promote-a-replica) again.
   no_candidate: {
     status: 422,
     title: "No replica can take over",
@@ -73,7 +73,7 @@ export const problem = defineProblems({
     outcome: "not_applied",
   },
   // @error may_lose_writes: The shard's primary has failed, and its best replica may lack the writes that `detail`
-  //   describes. Bring the primary back, or [accept the loss](docs/recovery.md#promote-a-replica).
+  //   describes. Bring the primary back, or [accept the loss](docs/databases.md#promote-a-replica).
   may_lose_writes: {
     status: 409,
     title: "The promotion may lose writes",
@@ -88,7 +88,7 @@ export const problem = defineProblems({
     retryable: true,
   },
   // @error data_lost: A shard's database has lost its data, or its address in `REDIS_SHARDS` is wrong. Correct the
-  //   address, or [restore the data or accept the loss](docs/recovery.md#shards-that-lost-data).
+  //   address, or [restore the data or accept the loss](docs/databases.md#shards-that-lost-data).
   data_lost: {
     status: 503,
     title: "Shards have lost data",

@@ -154,6 +154,6 @@ export function mistake(detail: string): KvError {
 /** Its status is 500, because apps pass a 400 on to the visitor. */
 function usageError(detail: string): KvError {
   // @error usage_error: The call has an unknown option, or `undefined` for one that [must have a
-  //   value](docs/guides/types.md#pass-optional-values), so nothing was sent. Correct the code as `detail` says.
+  //   value](docs/concepts.md#pass-optional-values), so nothing was sent. Correct the code as `detail` says.
   return new KvError({ code: "usage_error", status: 500, retryable: false, detail });
 }
