@@ -59,7 +59,7 @@ const CAUSE_DETAILS: Readonly<Record<string, string>> = {
 //   [redrive](docs/guides/manage-queues.md#redrive-dead-letters) up to 1,000 with `kv POST
 //   /line-streams/topics/TOPIC/groups/GROUP/dead-letters/redrive -d '{}'`, or delete one with `kv POST
 //   /line-streams/topics/TOPIC/groups/GROUP/dead-letters/discard -d '{"ids":["ID"]}'`
-// @alert outbox_stalled: Writes succeed, but their jobs do not start | [Unblock the store's
+// @alert outbox_stalled: Writes succeed, but their jobs and timers do not start | [Unblock the store's
 //   messages](docs/recovery.md#a-stores-messages-are-stuck)
 export function evaluateAlerts(
   config: Config,

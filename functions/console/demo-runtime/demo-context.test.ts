@@ -1,6 +1,12 @@
 import { afterEach, beforeEach, it, vi } from "vitest";
 import { openDemo } from "./demo-context.ts";
 
+// The route is read when its module loads.
+vi.hoisted(() => {
+  vi.stubGlobal("location", { hash: "", search: "" });
+  vi.stubGlobal("addEventListener", () => {});
+});
+
 beforeEach(() => void vi.stubGlobal("localStorage", { setItem() {}, removeItem() {} }));
 afterEach(() => vi.unstubAllGlobals());
 

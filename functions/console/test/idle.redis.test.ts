@@ -26,6 +26,7 @@ const STATUS_BAR: Cost = { requests: 2, commands: 10 };
 /** The most that each page adds to that between loading and pausing, with all its sections open. Others add nothing. */
 const POLLS: Partial<Record<PatternId | "", Cost>> = {
   "": { requests: 24, commands: 0 },
+  "bloom-sstable": { requests: 24, commands: 0 },
   "coordinator-ring": { requests: 48, commands: 300 },
   "quorum-consistency": { requests: 12, commands: 432 },
   "sharding-replica": { requests: 16, commands: 1_600 },

@@ -146,7 +146,7 @@ describe("the monthly bill", () => {
 
   it("has fewer commands with batches, and includes those of an idle consumer", ({ expect }) => {
     const { amounts } = computeBill(app(10_000, ["line-streams"], { hasBatches: true }), COUNTS);
-    expect(amounts.redisCommands).toBeCloseTo(300_000 * 1.22 + 14 * 1_440 * 30);
+    expect(amounts.redisCommands).toBeCloseTo(300_000 * 1.21 + 14 * 1_440 * 30);
   });
 
   it("has no Postgres for kv.cached, nor for its alternative", ({ expect }) => {

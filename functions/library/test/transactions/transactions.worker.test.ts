@@ -272,6 +272,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       "ttlMs ends too soon",
       (tx) => tx.set("a", 1, { ttlMs: 60_000, timer: { topic: "a", at: Date.now() + 60_000 } }),
     ],
+    ["in whole", (tx) => tx.set("a", 1, { timer: { topic: "a", at: Date.now() + 0.5 } })],
     ["not in seconds", (tx) => tx.send({ ...MESSAGE, deliverAt: new Date(SECONDS) })],
   ])("throws %j before anything reaches the store", async ([detail, work]) => {
     const { db, requests } = open();

@@ -48,11 +48,11 @@ describe("a record in a file", () => {
       ],
       [
         { key: "b", value, ttl: 1 },
-        'unknown field "ttl". The allowed fields are key, contentType, value, valueBase64, expiresAt',
+        'unknown field "ttl". The allowed fields are key, contentType, value, valueBase64, expiresAt, timer',
       ],
       [
         { id: "b", value },
-        'unknown field "id". The allowed fields are key, contentType, value, valueBase64, expiresAt',
+        'unknown field "id". The allowed fields are key, contentType, value, valueBase64, expiresAt, timer',
       ],
       [{ key: "b", value: "x".repeat(262_145) }, "value must be at most 262144 bytes"],
       [

@@ -19,7 +19,7 @@ import type { Registered } from "../../register.ts";
 export interface Timer {
   /** The name that `kv.topic` takes. If `Register` has topics, it must be one whose payload is a {@link DueTimer}. */
   readonly topic: TimerTopic;
-  /** A `Date`, Unix milliseconds or ISO 8601, at most 366 days ahead. A time in the past means now. */
+  /** A `Date`, whole Unix milliseconds or ISO 8601, at most 366 days ahead. A time in the past means now. */
   readonly at: NonNullable<OutgoingMessage["deliverAt"]>;
 }
 
@@ -66,6 +66,8 @@ export const timerRule: Rule = (timer, method, write) => {
   // The service checks the format of a text.
   if (atMs < LIMITS.earliestTimeMs || !(isText || Number.isFinite(atMs)))
     throw reject("at must be a time in Unix milliseconds, not in seconds or from now");
+  // Rounding it would break a handler that compares the message's time with its own copy.
+  if (atMs % 1 > 0) throw reject("at must be in whole milliseconds. Round it with Math.round");
   const { ttlMs } = asRecord(write);
   if (typeof ttlMs === "number" && wallClock() + ttlMs < atMs + EXPIRY_MARGIN_MS)
     throw reject(
