@@ -1,2 +1,2 @@
 /** The version in package.json, which a Worker cannot read. A test keeps the two equal. */
-export const VERSION = "0.17.0";
+export const VERSION = "0.18.0";

@@ -28,6 +28,16 @@ export const GROUP = { topic: "orders", group: "mails" };
 export const PAUSED_GROUP = { topic: "refunds", group: "payouts" };
 export const REDRIVEN_GROUP = { topic: "exports", group: "uploads" };
 export const OUTBOX = { store: "invoices", topic: "receipts", group: "mails" };
+export const TIMERS = { store: "holds", topic: "due-holds", keys: ["in a table", "in the log"] };
+export const ERASED_STORE = "erased";
+export const HALF_RESTORED_STORE = "half-restored";
+export const IMPORT = {
+  run: "first",
+  source: "backup",
+  mode: "restore",
+  lines: 1,
+  keptKeys: [],
+} as const;
 export const RESOURCE = { space: "billing", resource: "ledger" };
 
 export const clientOf = ({ url, key }: StackFile): Client =>
@@ -66,6 +76,8 @@ export async function storeSample(stack: StackFile): Promise<Sample> {
   await storePausedGroup(kv);
   await storeRedrivenMessage(kv);
   await storeUnsentMessage(kv);
+  await storeTimers(kv);
+  await storeImportState(kv);
   const cookie = await storeSession(stack, { userId: "ann" });
   const browserCookie = await storeSession(stack, { userId: "zoe", endsWithBrowser: true });
   return { versions, fence, cookie, browserCookie };
@@ -152,6 +164,25 @@ async function storeUnsentMessage(kv: Client): Promise<void> {
   await topic.send("first");
   const send = [{ topic: OUTBOX.topic, payload: "unsent" }];
   await kv.store(OUTBOX.store).batch([{ put: { key: "invoice", value: 1 } }], { send });
+}
+
+/** They may be due by the time that they are read, which leaves their keys as they are. */
+async function storeTimers(kv: Client): Promise<void> {
+  const { store, topic, keys } = TIMERS;
+  for (const [index, key] of keys.entries()) {
+    const at = Date.now() + 365 * DAY_MS;
+    await kv.store(store).set(key, at, { timer: { topic, at } });
+    if (index === 0)
+      dataOf(await kv.request("POST /bloom-sstable/stores/{store}/flush", { path: { store } }));
+  }
+}
+
+/** Leaves a store that has been erased, and one whose import is unfinished. */
+async function storeImportState(kv: Client): Promise<void> {
+  await kv.store(ERASED_STORE).set("secret", 1);
+  await kv.store(ERASED_STORE).destroy();
+  const start = { path: { store: HALF_RESTORED_STORE }, body: IMPORT };
+  dataOf(await kv.request("PUT /bloom-sstable/stores/{store}/import", start));
 }
 
 /** Signs a user in, fills her cart, and returns her cookie. */

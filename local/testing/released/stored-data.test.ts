@@ -8,7 +8,10 @@ import { freeBases, type StartedStack, startStack } from "../processes/started-s
 import { useTempDir } from "../temp-dir.ts";
 import {
   clientOf,
+  ERASED_STORE,
   GROUP,
+  HALF_RESTORED_STORE,
+  IMPORT,
   keyValuePatterns,
   OUTBOX,
   PAUSED_GROUP,
@@ -19,6 +22,7 @@ import {
   RULE,
   type Sample,
   STALE_FOR_A_DAY,
+  TIMERS,
 } from "./sample.ts";
 import { fixturePath, recordedVersions, restoreFixture } from "./stored-data.ts";
 
@@ -210,6 +214,35 @@ describe.for(recordedVersions())("the data of %s", (version) => {
       await expect
         .poll(() => readSession(`${sample.browserCookie}`))
         .toMatchObject({ userId: "zoe" });
+    });
+  }
+
+  if (version.localeCompare("0.18.0", "en", { numeric: true }) >= 0) {
+    it("bloom-sstable has its timers, and sends them", async ({ expect }) => {
+      const { store, topic, keys } = TIMERS;
+      for (const key of keys) {
+        const entry = await kv.store(store).entry(key);
+        expect(entry?.timer).toEqual({ topic, at: entry?.value });
+        const input = { path: { store }, body: { key } };
+        const { data } = await kv.request("POST /bloom-sstable/stores/{store}/timers/send", input);
+        expect(data).toMatchObject({ sent: 1 });
+      }
+      const sentKeys = async () => {
+        const { messages } = await kv.topic<{ key: string }>(topic).retained();
+        return new Set(messages.map(({ payload }) => payload.key));
+      };
+      await expect.poll(sentKeys).toEqual(new Set(keys));
+    });
+
+    it("bloom-sstable remembers an erased store and an unfinished import", async ({ expect }) => {
+      const begin = async (store: string) => {
+        const input = { path: { store }, body: { ...IMPORT, run: "second", ifNew: true } };
+        return (await kv.request("PUT /bloom-sstable/stores/{store}/import", input)).data;
+      };
+      expect(await begin(ERASED_STORE)).toMatchObject({ kind: "erased" });
+      expect(await begin(HALF_RESTORED_STORE)).toMatchObject({
+        earlier: { run: IMPORT.run, isComplete: false },
+      });
     });
   }
 
