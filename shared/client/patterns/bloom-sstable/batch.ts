@@ -74,6 +74,8 @@ export interface BatchOptions<Name extends string = string>
    * Up to 100 messages that are sent if and only if the batch is applied, shortly after it has returned. The Worker that
    * exports `SstableStore` needs Redis and `consumers()`. Default: none.
    *
+   * A delay counts from the commit. A delayed message never arrives before an earlier, undelayed one with its topic and key.
+   *
    * @example
    * await db.batch([{ put: { key: `order:${id}`, value: order } }], {
    *   send: [{ topic: "orders", payload: { id } }],

@@ -15,6 +15,9 @@ import type { Registered } from "../../register.ts";
  * From `at` on, the key's store sends a {@link DueTimer} to `topic`. It repeats after 5 minutes, then 20, 80 and so on,
  * up to daily, until the key is deleted or its timer is changed. The Worker that exports `SstableStore` needs Redis and
  * `consumers()`.
+ *
+ * From a timer's fourth message on, the log names its store and key, and `timers.repeating` in the store's stats counts
+ * it. While a topic's messages are stuck, its due timers wait without repeating, and can still be canceled.
  */
 export interface Timer {
   /** The name that `kv.topic` takes. If `Register` has topics, it must be one whose payload is a {@link DueTimer}. */
