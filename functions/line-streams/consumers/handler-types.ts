@@ -31,6 +31,9 @@ interface HandlerFunctions<Env> {
    * `Response` without a 2xx status, a rejection from `Promise.allSettled`, or an array with one of these. Promises in a
    * returned array are awaited. The same goes for `handleAll` and `onDeadLetter`.
    *
+   * A record of your own, such as `{ status: "rejected", reason: "fraud" }`, is not a failure, so let promises reject
+   * with an `Error` rather than a string.
+   *
    * @param signal aborted after `timeoutMs`, and when the message is lost and will be redelivered
    */
   handle(message: ConsumedMessage, env: Env, signal: AbortSignal): unknown;
@@ -38,6 +41,8 @@ interface HandlerFunctions<Env> {
    * Receives what `handle` throws, and timeouts. Default: logs a warning, or an error if there will be no retry, with
    * the message's ID but not its payload. Set it to keep user data in error messages out of the log, or to report errors
    * elsewhere.
+   *
+   * Up to 100 calls run at once, which can exceed the Free plan's subrequests, so make requests in `onDeadLetter` instead.
    */
   onError?(error: unknown, message: ConsumedMessage): void;
   /**
@@ -90,6 +95,17 @@ export interface BatchHandlerOptions<Env>
    * Returning acknowledges all messages, except those that you `fail`. If it throws or returns a failure, it is
    * called again with parts of the batch to find the bad messages, so make it safe to repeat. `onError` is called for
    * each message whose delivery has failed.
+   *
+   * - After a call that throws or times out, one message is tried alone. If it succeeds, the rest is normally halved
+   *   until each bad message is alone, and only those lose a delivery. If it fails too, the whole batch is retried after
+   *   its backoff. Only a call with a single message creates a dead letter.
+   * - After a `PermanentError`, or when the call runs out of subrequests, the batch is halved at once.
+   * - After a `RetryAfterError` with a delay, the group waits and repeats the call. That normally costs no delivery
+   *   until the waits exceed five minutes in a row.
+   * - If a Redis outage outlasts `visibilityMs`, the signal is aborted and the delivery counts. Messages on their last
+   *   delivery can then become dead letters although they were handled.
+   *
+   * If external consumers share the group, their names must not start with `worker`.
    *
    * @param signal aborted after `timeoutMs`, and when all of the messages are lost and will be redelivered
    */

@@ -106,6 +106,9 @@ export interface Group<Payload = unknown> {
    * Stops deliveries to the group until `resume`, and returns its current state. Messages that its consumers have already
    * fetched still run. The others wait without using up deliveries, and sends fail once a partition reaches `maxLength`.
    * An API key needs `admin`.
+   *
+   * `onDeadLetter` still runs. A delayed message that falls due still enters the topic, and can then no longer be
+   * canceled. A paused handler or webhook costs nothing while it is idle, but a `consume` loop keeps polling.
    */
   pause(options?: IdempotentOptions): Promise<{ paused: boolean }>;
   /** Ends a pause. To wake a handler or webhook, call it through a Worker that declares that consumer. An API key needs `admin`. */
