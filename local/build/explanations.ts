@@ -1,7 +1,7 @@
 /**
  * @module
- * Reads the comments from which the manual's tables of errors, alerts and faults are generated. Their links start at
- * the repository's root.
+ * Reads the comments from which the manual's tables of errors and alerts are generated. Their links start at the
+ * repository's root.
  */
 import { globSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
@@ -15,7 +15,7 @@ export function readSources(): string[] {
 
 /** Finds each `// @TAG name: text`, whose further lines are indented. */
 export function findExplanations(
-  tag: "error" | "alert" | "fault",
+  tag: "error" | "alert",
   sources: readonly string[],
 ): { name: string; text: string }[] {
   const comment = new RegExp(`// @${tag} ([^:]+): (.+(?:\\n *// {3}.+)*)`, "g");

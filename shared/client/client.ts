@@ -24,8 +24,8 @@ export interface ClientOptions {
    * The tenant to act in. Default: that of the API key. Any other needs a key that lists the scope `operator`, or calls
    * fail with 403. An invalid name throws, and so does `undefined`.
    *
-   * Mounts with `caller`, and routes that need only a cookie, ignore it, as do services of the first two releases
-   * (formats 1 and 4). Never add the header `Kv-Tenant` in `fetch` instead: tenants would share cached values.
+   * Mounts with `caller`, and routes that need only a cookie, ignore it. Never add the header `Kv-Tenant` in `fetch`
+   * instead: tenants would share cached values.
    */
   readonly tenant?: string;
   /** How long a call may take, including retries. Default: 10 s. At most 50 s. If set, calls also wait out a known outage. */

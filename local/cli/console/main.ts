@@ -40,6 +40,10 @@ const { options } = readCommandLine({
   },
   more: `The Worker needs the mount from edge-kv-patterns/tooling. The key's scopes decide what you can change: read only browses, without the payloads, keys and errors of messages.
 If the key lists the operator scope, you can switch tenants on the page, unless you pass --tenant.
+If the mount is not at /_kv, include its path in --target.
+A bulk action covers what its dialog has counted: dead letters and sessions that arrive later are left alone, and a topic or
+board that has grown is not deleted. Correcting a score changes only the ranking that you have chosen. Limiters with their own
+database are not listed.
 The key stays in this process. The printed link has a token instead, which is valid until the command ends.
 Exit code: 0 stopped, ${EXIT.failed} the Worker or the port cannot be used, ${EXIT.usage} invalid arguments.`,
 });

@@ -7,27 +7,17 @@
  * "Your project has exceeded the compute time quota" for Postgres.
  */
 
+/** `../supervisor/control/control-help.ts` says what each kind does. */
 export const FAULT_KINDS = [
-  // @fault refuse: Resets the connection before reading the request
   "refuse",
-  // @fault drop-request: Reads the request, then resets the connection without applying it
   "drop-request",
-  // @fault drop-response: Applies the request, then resets the connection
   "drop-response",
-  // @fault hang: Reads the request, and never applies it or responds.
-  //   Only the client can end it, even after the fault is removed
   "hang",
-  // @fault delay: Waits `delayMs` before applying the request
   "delay",
-  // @fault delay-response: Applies the request, then waits `delayMs`
   "delay-response",
-  // @fault duplicate: Applies the request again after `delayMs`. The client gets the first response
   "duplicate",
-  // @fault error: Returns `status` and `message` without applying the request
   "error",
-  // @fault garbage: Applies the request and returns 200 without JSON
   "garbage",
-  // @fault lag: Keeps a replica `delayMs` behind its primary
   "lag",
 ] as const;
 

@@ -2,7 +2,7 @@
  * @module
  * Serves Postgres on a loopback port the way Neon does: SQL over HTTP, and the Postgres wire protocol over TCP and
  * WebSockets. It works with the unmodified `@neondatabase/serverless` and with any Postgres tool.
- * `docs/service.md` and the help text in `cli.ts` list the differences from Neon.
+ * The help text in `cli.ts` lists the differences from Neon.
  */
 import { createServer, type Server as HttpServer, type IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";

@@ -32,7 +32,8 @@ If Redis fails, a command is never sent twice, and the connection is restored au
   502  The connection broke. The command may have been applied.
   504  There was no reply within 30 s. The command may still be applied.
 
-Finer differences from Upstash:
+Differences from Upstash:
+  - Search, vectors, scan with withType and ACL users are not available.
   - CLIENT SETINFO needs Redis 7.2, BITOP DIFF 8.2, and arrays 8.8. The error for a missing command names the version that it needs.
   - SCAN examines about 1,000 keys at most, whatever its COUNT, as is reported of Upstash.
   - REPLICAOF NO ONE is accepted while the server behind --redis is a replica, so that a shard can promote it.

@@ -1,6 +1,6 @@
 /**
  * @module
- * The routes of the control endpoint. "Inject faults" in `docs/service.md` describes them for users.
+ * The routes of the control endpoint. `control-help.ts` describes them for users.
  *
  * | request | response |
  * |---|---|
