@@ -45,8 +45,9 @@ const { options, operands } = readCommandLine({
 A time is approximate: a store can land a minute or more earlier, so its last write is printed.
 A mark and an undo are exact.
 
-Each store is exported before it moves, and is left alone if it has had a write since. After an
-interruption, run the same command in the same directory: it skips the stores that it has rewound.`,
+Each store is exported before it moves, and is left alone if it has had a write since the preview.
+After an interruption, run the same command in the same directory: it skips the stores that it has
+rewound.`,
 });
 
 const mistake = findMistake(options, operands);

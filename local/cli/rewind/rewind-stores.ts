@@ -37,6 +37,7 @@ const STOPPED: TransferResult = { isComplete: false, text: NOTHING_CHANGED };
 const CONSEQUENCES =
   "These writes will be undone, and keys that were deleted since come back. Timers and messages that have finished since can fire again, and sent messages are not recalled.";
 const APPROXIMATE = "A time is approximate, so somewhat earlier writes can be undone too.";
+const WRITTEN_SINCE_PREVIEW = "It has had a write since the preview. Pause its writers.";
 
 interface Run {
   /** Its `file` is the folder of the whole rewind. */
@@ -132,8 +133,11 @@ async function makePlans(backup: BackupOptions, moves: readonly Move[]) {
       const plan = await planRewind(backup, move, { to: move.to, dryRun: false });
       // A killed run's last request may have arrived since the survey. From now on, the store would reject it.
       if (await wasRewound(backup, earlier.get(keyOf(move)))) alreadyRewound += 1;
-      else if (plan.erasedAt === move.erasedAt) plans.push(plan);
-      else backup.log(`${label(move)} was not rewound. It has been erased since the preview.`);
+      else if (plan.erasedAt !== move.erasedAt)
+        backup.log(`${label(move)} was not rewound. It has been erased since the preview.`);
+      else if (plan.version !== move.version)
+        backup.log(`${label(move)} was not rewound. ${WRITTEN_SINCE_PREVIEW}`);
+      else plans.push(plan);
     },
     onFailure: (move, { message }) => backup.log(`${label(move)} was not rewound. ${message}`),
   });

@@ -20,6 +20,8 @@ const CLOCKED_SINCE_MS = Date.UTC(2020, 0);
 
 export interface Move extends StoreName {
   readonly to: number | string;
+  /** The last write that the preview has shown. */
+  readonly version: string;
   /** The last erasure that the preview has taken into account. */
   readonly erasedAt: number | null;
 }
@@ -151,7 +153,7 @@ async function surveyStore(
       ? "has changed since, but has no newer key, so keys were probably deleted"
       : `has ${keys} written since`;
   backup.log(`${label(store)} ${change}. ${describeLastWrite(current.version)}`);
-  return { ...store, to, erasedAt };
+  return { ...store, to, version: current.version, erasedAt };
 }
 
 /** A store that cannot tell may have been rewound, so it can be undone, and is not rewound twice. */

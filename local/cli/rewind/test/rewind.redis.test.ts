@@ -9,8 +9,11 @@ import {
   WITH_HISTORY,
 } from "../../../testing/runbooks/history.ts";
 import { it } from "../../../testing/runbooks/rehearse.ts";
+import { connect } from "../../backup/target-client.ts";
+import { backupOptions } from "../../backup/test/backup-options.ts";
 import { unwrap } from "../../smoke/checks/check.ts";
-import { findMistake } from "../goal.ts";
+import { findMistake, readGoal } from "../goal.ts";
+import { rewindStores } from "../rewind-stores.ts";
 
 const PLAN = "POST /bloom-sstable/stores/{store}/rewinds";
 const path = { store: "orders" };
@@ -112,6 +115,27 @@ describe("rewind refuses, and changes nothing", () => {
     await store.set("state", "newer");
     expect((await apply(app, second)).error).toMatchObject(rejected);
     expect(await store.get("state")).toBe("newer");
+  });
+
+  it("for a store that has had a write since the preview", async ({ app, expect }) => {
+    const { store, time } = await breakStore(app);
+    const [url, folder] = [`${app.url}/_kv`, join(app.dir, "saved")];
+    const lines: string[] = [];
+    const options = { ...backupOptions(url, folder), log: (line: string) => void lines.push(line) };
+    const clientOf = connect(
+      { ...options, url, key: app.key, hasResponded: true },
+      async (address, init) => {
+        const isAfterPreview = lines.at(-1)?.includes("will be undone");
+        if (isAfterPreview && !(await store.get("late"))) await store.set("late", 1);
+        return await fetch(address, init);
+      },
+    );
+    const goal = readGoal({ to: time, undo: null, mark: null, store: null, all: true });
+    await expect(
+      rewindStores({ ...options, clientOf }, goal, { folder, isConfirmed: true }),
+    ).rejects.toThrow("Rewound 0 of 1 store.");
+    expect(lines.at(-1)).toContain("main/orders was not rewound. It has had a write since the preview");
+    expect(await store.getMany(["state", "late"])).toEqual(["bad", 1]);
   });
 
   it("for another store's plan or bookmark, or a folder in use", async ({ app, expect }) => {
