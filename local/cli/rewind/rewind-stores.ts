@@ -35,7 +35,7 @@ import { describeLastWrite, type Move, surveyStores, wasRewound } from "./survey
 const NOTHING_CHANGED = "Nothing was rewound.";
 const STOPPED: TransferResult = { isComplete: false, text: NOTHING_CHANGED };
 const CONSEQUENCES =
-  "These writes will be undone, and keys that were deleted since come back. Timers and messages that have finished since can fire again, and sent messages are not recalled.";
+  "These writes will be undone, and keys that were deleted since come back. Timers and messages that have finished since can fire again. Messages that these writes have sent still arrive, and unsent ones are dropped with them.";
 const APPROXIMATE = "A time is approximate, so somewhat earlier writes can be undone too.";
 const WRITTEN_SINCE_PREVIEW = "It has had a write since the preview. Pause its writers.";
 

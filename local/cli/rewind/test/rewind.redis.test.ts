@@ -186,6 +186,26 @@ it("a finished rewind is not reported as done after the store has moved on", asy
   expect((await rewind(app, `--all --to ${time} again`)).exitCode).toBe(0);
 });
 
+it("unsent messages go with their batches, and come back with an undo", async ({ app, expect }) => {
+  const redis = await app.startRedis();
+  await app.deploy(mainRedis(redis), { code: WITH_HISTORY });
+  await redis.kill();
+  const store = app.client().store("orders");
+  const order = (key: string) =>
+    store.batch([{ put: { key, value: 1 } }], { send: [{ topic: key, payload: 1 }] });
+  const unsent = async () => {
+    const stats = app.client().request("GET /bloom-sstable/stores/{store}/stats", { path });
+    return (await unwrap(stats)).outbox.map(({ topic }) => topic).sort();
+  };
+  await order("kept");
+  await rewind(app, "--store orders --mark before");
+  await order("undone");
+  expect((await rewind(app, "--store orders --to before")).text).toContain("unsent ones are dropped");
+  expect(await unsent()).toEqual(["kept"]);
+  await rewind(app, "--store orders --undo before.rewind");
+  expect(await unsent()).toEqual(["kept", "undone"]);
+});
+
 describe("a store that was erased, and then written to", () => {
   async function eraseAndReuse(app: Deployment) {
     const store = app.client().store("orders");
