@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { ATTEMPTS_MAX } from "../../../shared/client/limits.ts";
 import { findTarget } from "../target/find-target.ts";
+import { endAnyImport } from "./patterns/store-run.ts";
 import { connect, retryProbes } from "./target-client.ts";
 
 beforeEach(() => void vi.useFakeTimers());
@@ -44,7 +45,7 @@ function connectThrough(
     await vi.advanceTimersByTimeAsync(60_000);
     return (await pending).error?.code ?? "ok";
   };
-  return { write, attempts, log, stopping };
+  return { clientOf, write, attempts, log, stopping };
 }
 
 it.for([
@@ -56,6 +57,16 @@ it.for([
   expect([...new Set(attempts.map(({ key }) => key))]).toEqual([expect.any(String)]);
   expect(attempts.filter(({ atMs, isLate }) => atMs > 2_500 && !isLate)).toEqual([]);
   expect(log).toHaveBeenCalledWith(expect.stringContaining("50 seconds"));
+});
+
+it("waits out a proxy's rate limit to end a store's import", async () => {
+  const headers = { "Content-Type": "text/html", "Retry-After": "10" };
+  const limit = async () => new Response("<h1>Slow down</h1>", { status: 429, headers });
+  const { clientOf, attempts } = connectThrough(limit, { untilMs: 5_000 });
+  const ending = endAnyImport(clientOf(), "notes").catch(String);
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(await ending).toBeUndefined();
+  expect(attempts.map(({ atMs }) => atMs >= 10_000)).toEqual([false, true]);
 });
 
 it("gives up within the lifetime of the idempotency key", async () => {
@@ -119,6 +130,7 @@ it("does not retry with a wrong API key", async () => {
 it.for([
   { responses: 1, outageMs: 45_000, status: null, expected: "found" },
   { responses: 1, outageMs: 45_000, status: 502, expected: "found" },
+  { responses: 1, outageMs: 45_000, status: 429, expected: "found" },
   { responses: 1, outageMs: 55_000, status: null, expected: "connection reset" },
   { responses: 0, outageMs: 1, status: null, expected: "connection reset" },
 ])(

@@ -182,9 +182,9 @@ export function retryProbes(
     const endsAtMs = performance.now() + DEADLINE_MS_MAX;
     for (;;) {
       const attempt = send(url, key);
-      // A status above 500 that is not ours comes from a gateway.
+      // A 429, or a status above 500, that is not ours comes from a gateway.
       const isReached = await attempt.then(
-        ({ isOurs, status }) => isOurs || status <= 500,
+        ({ isOurs, status }) => isOurs || (status <= 500 && status !== 429),
         () => false,
       );
       hasResponded ||= isReached;
