@@ -24,6 +24,8 @@ export interface RestoreReport {
   /** One sentence for each invalid record that was skipped, and for each file whose result is incomplete. */
   readonly gaps: string[];
   readonly skipped: { readonly file: IndexedFile; readonly reason: SkipReason }[];
+  /** Whether a store has failed after its import may have begun. */
+  mayHoldTimers: boolean;
 }
 
 interface WriteOptions extends Pick<AdapterOptions, "run"> {

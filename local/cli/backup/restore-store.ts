@@ -49,7 +49,12 @@ export async function restoreStore(
     source: hash("sha256", `${source.sha256} ${source.idempotency?.sha256}`),
     mode,
   });
-  await { replace, merge, restore: restoreIfLost }[mode]({ backup, source, report, run });
+  try {
+    await { replace, merge, restore: restoreIfLost }[mode]({ backup, source, report, run });
+  } catch (error) {
+    report.mayHoldTimers ||= run.mayHaveBegun;
+    throw error;
+  }
 }
 
 async function replace({ backup, source, report, run }: Restore): Promise<void> {

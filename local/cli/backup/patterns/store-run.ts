@@ -31,6 +31,8 @@ export class StoreRun {
   /** Those of them that were written after the import began. */
   readonly racedKeys = new Set<string>();
   readonly source: string;
+  /** False as long as the target has rejected every request to begin. */
+  mayHaveBegun = false;
   readonly #client: TargetClient;
   readonly #options: RunOptions;
   readonly #id = randomUUID();
@@ -83,6 +85,7 @@ export class StoreRun {
       path: { store },
       body: { ...this.progressAt(0), source, mode, ...fields },
     });
+    this.mayHaveBegun ||= data !== undefined || error.outcome === "unknown";
     if (data === undefined) throw toFailure(error);
     this.#firstVersion = sequenceAt(data.startedAtMs ?? 0, 0);
     return data;

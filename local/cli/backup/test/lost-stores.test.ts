@@ -278,3 +278,16 @@ it("tells a repeated command from a later one, for a store that has changed sinc
   expect(await failure()).toMatch(/store bank, .* restored from this backup before/);
   expect(await bank.db.get("balance")).toBe(5);
 });
+
+it("reports only what has happened when a store fails", async () => {
+  const { folder, bank } = await loseFilledBank();
+  const problem = { code: "missing_scope", status: 403, retryable: false, detail: "No scope." };
+  const fetch = async () => Response.json(problem, { status: 403 });
+  const clientOf = () => createClient({ url: urls.fresh, key: "reader", fetch });
+  await expect(importAll({ ...bank.options(folder), clientOf })).rejects.toThrow(
+    /No scope\.\nFix the cause/,
+  );
+  expect(bank.log.join()).not.toContain("sends no timers");
+  await expect(importAll(bank.options(folder, killAt("POST batch", 1)))).rejects.toThrow("Killed");
+  expect(bank.log.join()).toContain("sends no timers");
+});
