@@ -134,7 +134,9 @@ describe("rewind refuses, and changes nothing", () => {
     await expect(
       rewindStores({ ...options, clientOf }, goal, { folder, isConfirmed: true }),
     ).rejects.toThrow("Rewound 0 of 1 store.");
-    expect(lines.at(-1)).toContain("main/orders was not rewound. It has had a write since the preview");
+    expect(lines.at(-1)).toContain(
+      "main/orders was not rewound. It has had a write since the preview",
+    );
     expect(await store.getMany(["state", "late"])).toEqual(["bad", 1]);
   });
 
@@ -188,7 +190,9 @@ it("a finished rewind is not reported as done after the store has moved on", asy
 
 it("unsent messages go with their batches, and come back with an undo", async ({ app, expect }) => {
   const redis = await app.startRedis();
-  await app.deploy(mainRedis(redis), { code: WITH_HISTORY });
+  const code = `${WITH_HISTORY}
+    export const StreamMonitor = consumers({ kept: { log() {} }, undone: { log() {} } });`;
+  await app.deploy(mainRedis(redis), { code });
   await redis.kill();
   const store = app.client().store("orders");
   const order = (key: string) =>
@@ -200,7 +204,9 @@ it("unsent messages go with their batches, and come back with an undo", async ({
   await order("kept");
   await rewind(app, "--store orders --mark before");
   await order("undone");
-  expect((await rewind(app, "--store orders --to before")).text).toContain("unsent ones are dropped");
+  expect((await rewind(app, "--store orders --to before")).text).toContain(
+    "unsent ones are dropped",
+  );
   expect(await unsent()).toEqual(["kept"]);
   await rewind(app, "--store orders --undo before.rewind");
   expect(await unsent()).toEqual(["kept", "undone"]);
