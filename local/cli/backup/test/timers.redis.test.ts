@@ -10,6 +10,7 @@ import { exportAll } from "../export-all.ts";
 import { importAll } from "../import-all.ts";
 import { createTransfer } from "../patterns/patterns.ts";
 import { replaceStores } from "../replace-stores.ts";
+import { backupOptions } from "./backup-options.ts";
 import { OPERATOR_KEY, startTarget } from "./start-target.ts";
 
 const { redis } = useTestStores("redis");
@@ -44,7 +45,7 @@ async function exportShop() {
   const backup: BackupOptions = {
     file: join(createTempDir(), "backup"),
     copy: url,
-    clientOf: () => kv,
+    clientOf: backupOptions(url, "").clientOf,
     tenants: [tenant],
     patterns: ["bloom-sstable"],
     signal: new AbortController().signal,
