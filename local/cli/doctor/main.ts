@@ -51,6 +51,8 @@ const { options, passedOn } = readCommandLine(
     more: `It finds the patterns that your Worker uses by searching its source files, and lists its secrets through Wrangler.
 Cloudflare does not reveal their values. To have those checked, put them in the deploy's --secrets-file or in this shell.
 The Redis databases are then checked for eviction and, if UPSTASH_EMAIL and UPSTASH_API_KEY are set, for read regions.
+Read regions or a rejected token stop the deploy. Eviction gets a warning. So do a Redis that cannot be reached, and a
+faulty value in this shell, which is not uploaded. The service's deploy command stops for both of those.
 Exit code: 1 if something is missing, otherwise 0 or that of the deploy command.`,
   },
   // Some package managers remove the first `--`.

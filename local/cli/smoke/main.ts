@@ -66,6 +66,7 @@ The key needs the read and write scopes, and boards and topics remain unless it 
 Pausing a group is checked only with that scope. With operator too, on Cloudflare and without R2, a throwaway
 store is rewound and brought back.
 The output contains no keys or addresses.
+Against the service with one Redis database, a run takes about 5,700 Redis commands, and 10,000 more the first time.
 
 --redis tests what Upstash does not document: its Lua dialect, the format of scores and errors, stale reads, and the
 limit on pending entries. Differences from Redis are listed, and do not affect the exit code. It does not test the
