@@ -24,6 +24,31 @@ export type * from "../http/hono/signature-types.ts";
  * Gauges are refreshed at most every 5 minutes and only for what was used, at 1 Redis command per database and about 20
  * per topic. Postgres is probed only in the 5 minutes after it fails a request.
  *
+ * The alert fires:
+ *
+ * - At once, if a secret other than `SESSION_COOKIE_DOMAIN` is malformed.
+ * - On the first failure with the cause `corrupt`, `data_lost`, `internal`, `not_configured`, `other_members`,
+ *   `postgres_empty` or `usage_error`, a storage limit, a database's refusal, or a paused group's `backlog_full`.
+ * - After 30 seconds, if at least 1% of an operation's requests get another 5xx. A rarely used operation must fail
+ *   three times, 15 seconds to 5 minutes apart.
+ * - After 30 seconds, if a call fails and the health check finds Redis, Postgres or two nodes unreachable.
+ * - Once half of an operation's calls keep missing your Worker's own timeout of under 500 ms, except `kv.cached` and
+ *   limits that fail open. Such timeouts count neither toward the 1% nor in `edge_kv_failures_total`.
+ * - Within a minute of use, if the main Redis was emptied.
+ * - Within seconds, if a group with `alertOnDeadLetters` has dead letters.
+ *
+ * Slow uploads and a database that is waking up do not fire it. Besides the cases in `docs/on-call.md`, it misses:
+ *
+ * - A missing secret that only the console or anonymous callers need.
+ * - A hanging Durable Object or R2 bucket, if all its calls come over HTTP with timeouts of under 500 ms.
+ * - Single items that fail in `POST /cache-aside/mget`.
+ * - Groups that were never polled, or only by browsers with a subscription ticket.
+ * - New groups beyond 4,000 in total or 2,000 in their tenant, and some groups for a while if many need examining at
+ *   once. `notPromised` in `/health/ready` reports both.
+ * - A consumer that dies holding the last messages, until another is sent.
+ * - A store's unsent messages and timers, once a deploy has removed `consumers()`.
+ * - A missing Postgres table that a new isolate recreates first.
+ *
  * @example
  * app.route("/", monitoring());
  */

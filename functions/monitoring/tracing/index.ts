@@ -10,7 +10,18 @@ import { workersTracer } from "./workers-tracer.ts";
 
 /**
  * Records a span for each library call, middleware check and consumer delivery, with its round trips, result and error
- * code. A span never contains a key, value, name or error message.
+ * code. A span never contains a key, value, name or error message. A method with several steps, such as `kv.lock` or
+ * `kv.cached`, has a span for each. The attributes are:
+ *
+ * - `kv.result`: `ok`; `rejected` for an expected error, such as a missing key or an exceeded limit; `failed`; or
+ *   `fail_open` if a limiter let a request through without its store.
+ * - `kv.error_code`: the error's code. A delivery whose handler threw has `handler_failed` or `permanent_error`.
+ * - `kv.outcome`: whether a failed write took effect.
+ * - `kv.trips` and `kv.object_trips`: round trips to Redis or Postgres, and to Durable Objects. They are absent with
+ *   `upstashRateLimit`.
+ *
+ * Cloudflare cuts off a consumer's open spans when its next alarm or message arrives. The newer trace then has a second
+ * span, with the full duration in `kv.duration_ms`.
  *
  * Call it once, at the top level of your Worker's entry. It does nothing in a runtime without Cloudflare's tracing API, such
  * as Node.js.
