@@ -39,6 +39,21 @@ import --all, and an import of the single file is rejected.
 The export fails if a store or tenant that you name has no data, or if another export is writing
 the same file or folder.
 
+What --all costs for each tenant that has the following, besides a lookup of its policies:
+                          Redis commands    Requests
+                          export  import    export  import
+  one key in the ring          6      31         1       2
+  one key in the quorum        6      38         1       2
+  one key in the shards        3      10         1       2
+  a store with one key         0       0         3       3
+  one item                     0       1         1       2
+  a board with one score       4      19         2       6
+  a topic                     20      20         3       4
+  a policy                     3      14         1       4
+Listing a tenant's keys takes at least 1,000 commands in the ring, 130 in the quorum and 1,300 in the
+shards. The export lists one tenant as a check, and any with over 100 keys in one page of its scan.
+It lists every tenant while a node is down or a migration keeps moving keys.
+
 ${RETRY_HELP}
 
 A file gets its name only when it is complete. A repeated export of one file resumes if the earlier
