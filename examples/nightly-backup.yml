@@ -48,6 +48,7 @@ jobs:
           AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
           AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
         # Runners have changing host names, and a canceled run can leave a stale lock.
+        # Without --max-unused 0, an erased customer's data could outlast the backups that had it.
         run: |
           restic unlock --quiet
           restic backup --quiet --host nightly backup export.log

@@ -26,10 +26,16 @@ const { options, operands } = readCommandLine({
   - stores that have not been used since 0.1.0. Read one key from such a store to have it listed
   - policies in Durable Objects that have not been used since before 0.17.0, if their tenant has no
     API key and no other data. Export them with --tenant
+  - patterns without a configured database, and perhaps keys that expire during the export
+  - items, if the Worker bundles neither patterns nor cacheAside, and so has no Postgres driver
+  - locally, stores that one Wrangler process creates in another
 
 Each store of bloom-sstable is exported from one snapshot, so its batches stay whole. The other
 patterns have no snapshot: records that change during the export may not agree with each other.
 If a board keeps changing and may be missing members, the export is written, but exits with 1.
+A long ranking is read up to five times, but members who join or leave meanwhile can hide a missing one.
+An export of a store with an unfinished import exits with 1 too.
+With --pattern bloom-sstable, you can back up the stores while Redis or Postgres is down.
 
 Content types and the digits of numbers are copied exactly. Items lose their white space, escapes,
 duplicate fields and the order of fields with numeric names. If SQL has made an item larger or

@@ -71,6 +71,10 @@ up or is changed during the import, the error says how much was written. Topics 
 partitions, and groups from "latest" are rewound to the creation of the original. With --all, a
 definition without a revision counts as revision 1.
 
+With --merge, a group keeps its "from", and is rewound to the oldest message if the original had
+another one. A topic that retained all messages still does, with the highest maxLength if it has a
+limit or the default by now. A policy with different fixed settings is left alone.
+
 A repeated import of one file resumes if the service still has the earlier lines, and otherwise
 starts over.
 
@@ -81,6 +85,11 @@ patterns can be continued for a day, from the progress in FILE.restoring. --merg
 whose live value differs from the backup, and a store's keys that were written since, in FILE.kept
 if there are many.
 
+--all verifies every file's checksum before it writes. It leaves unchanged records alone, and if a
+write gets to a key first, it keeps that value, names the key, and exits with 1. If one pattern,
+tenant or store fails, the others are still restored. The largest record must upload within ten
+seconds, which takes 0.3 Mbit/s for a value of 256 KiB.
+
 ${RETRY_HELP}
 
 --all skips an item that exceeds the API's limits, names it, and exits with 1.
@@ -88,7 +97,7 @@ ${RETRY_HELP}
 Pause the stores' writers before --replace. It touches only the stores that the backup lists, or
 the one that --store names, and skips those that are unchanged. It first saves their contents
 beside the backup, in FILE.replaced-1 or a higher number. Customers who were erased after the
-backup come back.`,
+backup come back. A replaced store's keys all get new versions.`,
 });
 
 async function confirm({ target, store, signal }: BackupOptions): Promise<boolean> {
