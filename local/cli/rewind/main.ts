@@ -43,11 +43,22 @@ const { options, operands } = readCommandLine({
   more: `It needs Cloudflare's runtime, a Worker without SSTABLES, and a key with the scopes operator and read.
 
 A time is approximate: a store can land a minute or more earlier, so its last write is printed.
-A mark and an undo are exact.
+A mark and an undo are exact, and a mark also works in a store's first minutes.
 
 Each store is exported before it moves, and is left alone if it has had a write since the preview.
 After an interruption, run the same command in the same directory: it skips the stores that it has
-rewound.`,
+rewound. To go to the same time or mark a second time, name a new FOLDER.
+
+These stores are left alone too:
+  - one that is younger than the time, or not in the mark. Check its data, or erase it.
+    With --all, this is no failure
+  - one that is only minutes old, and has no history yet. Try again in a few minutes
+  - one that has been erased since, even if it has had new writes. With --all or --undo, this is no
+    failure. --store rewinds it if Cloudflare has kept its history, but do not count on that
+  - one that is damaged, and so cannot be exported. Repair it first
+
+A store that is rewound restarts, and logs the error "is being rewound". An undo saves what it
+replaces, and works for as long as Cloudflare keeps the history.`,
 });
 
 const mistake = findMistake(options, operands);
