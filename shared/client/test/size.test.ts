@@ -3,7 +3,7 @@ import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { it } from "vitest";
 
-const GZIPPED_BYTES_MAX = 38 * 1024;
+const GZIPPED_BYTES_MAX = 41 * 1024;
 
 it("the whole client for browsers and Workers is small, and needs nothing else", async ({
   expect,

@@ -46,7 +46,7 @@ function lagOf({ replicas }: Shard): number | null {
   return lags.length < replicas.length ? null : Math.max(0, ...lags);
 }
 
-export function isBehind(shard: Shard): boolean {
+function isBehind(shard: Shard): boolean {
   return (lagOf(shard) ?? 0) >= LAG_THRESHOLD_MS;
 }
 

@@ -8,6 +8,7 @@ import { beforeAll, expect, inject, onTestFinished } from "vitest";
 import type { BackupOptions } from "../../../../local/cli/backup/backup-folder.ts";
 import { exportAll } from "../../../../local/cli/backup/export-all.ts";
 import { replaceStores } from "../../../../local/cli/backup/replace-stores.ts";
+import { connect } from "../../../../local/cli/backup/target-client.ts";
 import { ROOT } from "../../../../local/command-support/install-location.ts";
 import { parseExamples } from "../../../../local/testing/pages/page-examples.ts";
 import { bundleSource } from "../../../../local/testing/processes/bundle-source.ts";
@@ -211,14 +212,14 @@ export class RunningRecipe {
 
   /** Backs up the stores, and returns a function that rolls them back to that backup. */
   async backUp(): Promise<() => Promise<unknown>> {
+    const hooks = { log() {}, signal: new AbortController().signal };
     const options: BackupOptions = {
+      ...hooks,
       file: join(createTempDir(), "backup"),
       copy: "recipe",
-      clientOf: () => this.kv,
+      clientOf: connect({ ...hooks, url: `${this.#origin}/_kv`, key: KEY, hasResponded: true }),
       tenants: ["main"],
       patterns: ["bloom-sstable"],
-      signal: new AbortController().signal,
-      log() {},
       onProgress() {},
     };
     await exportAll(options);

@@ -176,6 +176,7 @@ export async function startApp({ redis, hasMonitor = true, hasBucket, owner, fol
     origin,
     control,
     client,
+    target: { url: `${origin}/_kv`, key: "operator" },
     settle,
     openStore,
     takeEvents: () => control<StoreEvent[]>("takeEvents"),

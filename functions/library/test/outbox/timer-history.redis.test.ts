@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { type ExpectStatic, it } from "vitest";
 import { exportAll } from "../../../../local/cli/backup/export-all.ts";
 import { replaceStores } from "../../../../local/cli/backup/replace-stores.ts";
+import { connect } from "../../../../local/cli/backup/target-client.ts";
 import { useStarted, useTestStores } from "../../../../local/testing/stores/use-test-stores.ts";
 import { createTempDir } from "../../../../local/testing/temp-dir.ts";
 import { type DueTimer, KvError, type StoredTimer } from "../../../../shared/client/index.ts";
@@ -173,14 +174,15 @@ class History {
   }
 
   #backupOptions(file: string) {
+    const hooks = { log() {}, signal: new AbortController().signal };
+    const clientOf = connect({ ...hooks, ...app.target, hasResponded: true });
     return {
+      ...hooks,
       file,
       copy: "test",
-      clientOf: (tenant = this.#tenant) => app.client({ tenant }),
+      clientOf: (tenant = this.#tenant) => clientOf(tenant),
       tenants: [this.#tenant],
       patterns: ["bloom-sstable"] as const,
-      signal: new AbortController().signal,
-      log() {},
       onProgress() {},
     };
   }

@@ -51,7 +51,10 @@ rehearse("recovery.md", "A bad deploy or a wrong script", (page) => {
     expect(await app.run(`${rewind} --yes`)).toContain("already rewound by an earlier run");
     await app.run(page.command("grep", { FOLDER }));
     await app.run(page.command("import", { FOLDER }));
-    expect(readdirSync(app.dir).sort(), "all data is in ignored folders").toEqual([FOLDER, "state"]);
+    expect(readdirSync(app.dir).sort(), "all data is in ignored folders").toEqual([
+      FOLDER,
+      "state",
+    ]);
     expect((await app.attempt(`${rewind} --yes`)).text).toContain("has changed since");
     const repaired = { "order:1": "paid", "order:2": "paid", "order:3": "paid" };
     expect(await contentsOf(app, "orders")).toEqual(repaired);
