@@ -68,8 +68,7 @@ Files must be UTF-8, or UTF-16 with a byte-order mark. A line can have up to 4,0
 
 All lines are validated first, also against existing boards, policies and groups. If a store fills
 up or is changed during the import, the error says how much was written. Topics keep their
-partitions, and groups from "latest" are rewound to the creation of the original. With --all, a
-definition without a revision counts as revision 1.
+partitions, and groups from "latest" are rewound to the creation of the original.
 
 With --merge, a group keeps its "from", and is rewound to the oldest message if the original had
 another one. A topic that retained all messages still does, with the highest maxLength if it has a
