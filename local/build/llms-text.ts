@@ -113,6 +113,7 @@ const COMMON_FILES = [
   "methods/options.ts",
   "methods/pages.ts",
   "methods/list-names.ts",
+  "patterns/key-value/timer.ts",
   "methods/ensure-definition.ts",
   "methods/stored-name.ts",
   "problem.ts",

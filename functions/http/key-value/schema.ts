@@ -27,7 +27,7 @@ export const PlainKey = z
   .string()
   .refine(
     (key) => key !== "" && key !== "." && key !== ".." && isUtf8Within(key, KEY_BYTES_MAX),
-    `must be 1 to ${KEY_BYTES_MAX} bytes of UTF-8, and must not be . or ..`,
+    `must be 1 to ${KEY_BYTES_MAX} bytes of UTF-8, and must not be "." or ".."`,
   )
   .meta({
     description: `1 to ${KEY_BYTES_MAX} bytes of UTF-8, percent-encoded, not \`.\` or \`..\``,

@@ -26,7 +26,7 @@ export function adviceText(measured: CountsByPattern): string {
   const perMillion = PRICES.find(({ count }) => count === "redisCommands")?.perMillion ?? 0;
   const messages = (isBatch: boolean) =>
     Object.entries(measured["line-streams"] ?? {})
-      .filter(([name]) => !name.startsWith("deliver") && name !== STORE_SEND)
+      .filter(([name]) => !name.includes("deliver") && name !== STORE_SEND)
       .filter(([name]) => name.endsWith("at once") === isBatch)
       .reduce((sum, [, counts]) => sum + dollarsPerMillion(counts), 0)
       .toFixed(2);

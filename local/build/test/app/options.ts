@@ -45,6 +45,7 @@ type Guard =
       | "apiKey"
       | "address"
       | "key"
+      | "topic"
       | "ids"
       | "prefix"
       | "start"
