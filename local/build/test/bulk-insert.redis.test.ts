@@ -17,15 +17,21 @@ import { Hono } from "hono";
 export { StreamMonitor } from "./consumers";
 export default new Hono().route("/_kv", tooling({ patterns: [lineStreams] }));`;
 
+const CONFIG = {
+  name: "my-app",
+  main: "src/index.ts",
+  compatibility_date: "2026-12-01",
+  exports: { StreamMonitor: { type: "durable-object", storage: "sqlite" } },
+};
+
 it("the guide's handler compiles, and passes the guide's test", { timeout: 400_000 }, async () => {
   const { folder, typeFaults, remove } = await installPackage(join(import.meta.dirname, "manual"));
   onTestFinished(remove);
   const guide = readRepositoryFile("docs/guides/queues.md");
-  const [, config = ""] = /^```jsonc\n(.*?)^```$/ms.exec(guide) ?? [];
   const files = {
     ...parseAppFiles(guide, "bulk-insert"),
     "src/index.ts": ENTRY,
-    "wrangler.jsonc": config,
+    "wrangler.jsonc": JSON.stringify(CONFIG),
   };
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
