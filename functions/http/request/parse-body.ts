@@ -63,13 +63,15 @@ export function parseBody(
 
 /**
  * Cuts each list that is too long down to one item too many. Zod checks a list's length only after it has validated
- * every item, and has built an issue for each invalid one. Bodies have lists only at their top level.
+ * every item, and has built an issue for each invalid one. No body has a list inside a list.
  */
-function truncateLists(body: unknown, schema: z.ZodType | undefined): void {
+function truncateLists(body: unknown, given: z.core.$ZodType | undefined): void {
+  const schema = given instanceof z.ZodOptional ? given.unwrap() : given;
   if (!(schema instanceof z.ZodObject)) return;
   for (const name in schema.shape) {
-    const list = asRecord(body)[name];
-    if (Array.isArray(list)) list.splice(lengthMax(schema.shape[name]) + 1);
+    const field = asRecord(body)[name];
+    if (Array.isArray(field)) field.splice(lengthMax(schema.shape[name]) + 1);
+    else if (typeof field === "object") truncateLists(field, schema.shape[name]);
   }
 }
 
