@@ -217,7 +217,9 @@ export class RunningRecipe {
       ...hooks,
       file: join(createTempDir(), "backup"),
       copy: "recipe",
-      clientOf: connect({ ...hooks, url: `${this.#origin}/_kv`, key: KEY, hasResponded: true }),
+      // A restart changes the origin.
+      clientOf: () =>
+        connect({ ...hooks, url: `${this.#origin}/_kv`, key: KEY, hasResponded: true })(),
       tenants: ["main"],
       patterns: ["bloom-sstable"],
       onProgress() {},
