@@ -33,6 +33,7 @@ const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly stri
     "patterns/key-value/replicated-keys.ts",
     "patterns/key-value/methods.ts",
     "patterns/key-value/many-keys.ts",
+    "patterns/key-value/timer.ts",
     "patterns/key-value/watch.ts",
     "patterns/key-value/value-codec.ts",
   ],
@@ -44,6 +45,7 @@ const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly stri
     "patterns/bloom-sstable/batch.ts",
     "patterns/bloom-sstable/transaction/transaction.ts",
     "patterns/bloom-sstable/clear-keys.ts",
+    "patterns/key-value/timer.ts",
   ],
 };
 
@@ -113,7 +115,6 @@ const COMMON_FILES = [
   "methods/options.ts",
   "methods/pages.ts",
   "methods/list-names.ts",
-  "patterns/key-value/timer.ts",
   "methods/ensure-definition.ts",
   "methods/stored-name.ts",
   "problem.ts",

@@ -25,7 +25,10 @@ export const TIMER_HEADER_DESCRIPTION =
 
 /** Without any of these, the key keeps its timer. */
 export const TIMER_QUERY = {
-  timerTopic: Name.optional().meta({ description: `With \`timerAt\`. ${TOPIC.description}` }),
+  // With an example, the API reference would send it without `timerAt`.
+  timerTopic: Name.meta({ examples: [] })
+    .optional()
+    .meta({ description: `With \`timerAt\`. ${TOPIC.description}` }),
   timerAt: z.string().optional().meta(AT),
   cancelTimer: z.literal("true").optional().meta({
     description: "Cancels the key's timer. Default: the key keeps it",

@@ -111,7 +111,7 @@ it("directs a caller of `kv.request` to the method, which can send", async () =>
   });
   expect(error).toMatchObject({
     code: "missing_scope",
-    detail: expect.stringMatching(/`kv\.request`.*`batch` method/),
+    detail: expect.stringMatching(/`kv\.request`.*`batch` or `set` method/),
   });
   expect(await kv.store(store).get("row")).toBeNull();
   await kv.store(store).batch(operations, { send });

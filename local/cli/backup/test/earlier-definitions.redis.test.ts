@@ -33,7 +33,7 @@ it("finds definitions unchanged although a backup of 0.17.0 lacks their declarat
       .map((line) => JSON.parse(line));
     expect(lines.some(({ declared }) => declared)).toBe(true);
     writeFileSync(file, lines.map(({ declared: _, ...line }) => JSON.stringify(line)).join("\n"));
-    const transfer = createFileTransfer(backup, { tenant: "acme", pattern, store: null });
+    const transfer = createFileTransfer(backup, { tenant: "acme", pattern, store: "" });
     expect(await transfer.compareWith({ ...backup, file })).toEqual({
       firstMissingLine: Infinity,
       different: [],
