@@ -123,7 +123,7 @@ function useClient(tour: string, commands: readonly string[]): string {
   const cwd = useTempDir();
   beforeAll(async () => {
     copyFileSync(join(import.meta.dirname, tour), join(cwd, tour));
-    const download = codeBelow("Call the service from another language");
+    const download = codeBelow("Other languages");
     await run([download, ...commands].join("\n"), { cwd });
   }, SETUP_TIMEOUT_MS);
   return cwd;
