@@ -101,6 +101,8 @@ const torture = (pattern: string): Step => ({
 
 if (!(await ensureRedisServer((line) => process.stdout.write(`${line}\n`)))) process.exit(1);
 
+const seed = String(randomInt(2 ** 31));
+
 process.exitCode = await runSteps([
   tests("frameworks", ["test/frameworks/"], { FRAMEWORKS: "all" }),
   tests("generated clients", ["test/generated-clients/"], { GENERATED_CLIENTS: "1" }),
@@ -117,7 +119,9 @@ process.exitCode = await runSteps([
     ],
   },
   tests("Hono 4", honoTests, { HONO: "4" }),
-  tests("properties", testsWith(["fast-check"]), { PROPERTY_SEED: String(randomInt(2 ** 31)) }),
+  tests(`properties with PROPERTY_SEED=${seed}`, testsWith(["fast-check"]), {
+    PROPERTY_SEED: seed,
+  }),
   tests("checkers", [CHECKERS], { SEEDS: String(HISTORIES) }),
   tests("simulations", simulations, { SEEDS: String(options.seeds) }),
   tests("long runs", longRuns, LONG_RUNS),

@@ -43,6 +43,8 @@ export class Model {
   };
   #retained: number[] = [];
   #hasLostData = false;
+  /** What was in force for the consumed topic when its last handler left, by the number that the code had declared. */
+  readonly #leftInForce = new Map<number, readonly number[]>();
 
   constructor(first: Release) {
     this.release = { numbers: { policy: 0, topic: 0, consumedTopic: 0 }, handlers: {} };
@@ -74,10 +76,17 @@ export class Model {
 
   /** A rollback is a deploy like any other. */
   deploy(next: Release): void {
+    if (Object.keys(next.handlers).length === 0 && this.handlers.length > 0)
+      this.#leftInForce.set(this.release.numbers.consumedTopic, this.inForce.consumedTopic);
     // The code applies whenever it differs from what the code declared last. Until then, an operator's change lasts.
     for (const setting of SETTINGS) {
       if (next.numbers[setting] !== this.release.numbers[setting])
         this.inForce[setting] = [next.numbers[setting]];
+    }
+    // Code without handlers declares nothing for their topic, so a rollback may repeat the last declaration.
+    if (this.handlers.length === 0) {
+      const earlier = this.#leftInForce.get(next.numbers.consumedTopic) ?? [];
+      this.inForce.consumedTopic = [...this.inForce.consumedTopic, ...earlier];
     }
     const gone = this.handlers.filter((name) => !(name in next.handlers));
     const added = Object.entries(next.handlers).filter(([name]) => !this.handlers.includes(name));
