@@ -5,7 +5,7 @@
 
 import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
-import type { Locator } from "playwright-core";
+import type { Locator, Response } from "playwright-core";
 import { beforeAll, describe, it } from "vitest";
 import { addressOf } from "../../../local/testing/address-of.ts";
 import { createClient } from "../../../shared/client/index.ts";
@@ -68,16 +68,17 @@ describe("the console", { tags: "browser" }, () => {
 
   it("loads less than 100 KB for the first view", async ({ expect }) => {
     const page = await (await newProfile()).newPage();
-    const files: Promise<Buffer>[] = [];
+    const responses: Response[] = [];
     page.on("response", (response) => {
-      if (/\/$|\/console\//.test(response.url())) files.push(response.body());
+      if (/\/$|\/console\//.test(response.url())) responses.push(response);
     });
     await page.goto(`${started.stack.url}/#key=${started.stack.key}`);
     await page
       .locator(".picture svg")
       .nth(PATTERNS.length - 1)
       .waitFor();
-    const sizes = (await Promise.all(files)).map((file) => gzipSync(file).length);
+    const files = await Promise.all(responses.map((response) => response.body()));
+    const sizes = files.map((file) => gzipSync(file).length);
     expect(sizes.length).toBeGreaterThan(PATTERNS.length);
     expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThan(100_000);
     await page.close();
