@@ -21,6 +21,7 @@ const IS_MEASURING = process.env["MESSAGES"] !== undefined;
 const MESSAGES = Number(process.env["MESSAGES"] ?? 100);
 const KILLS = IS_MEASURING ? 3 : 1;
 const KEYS = 20;
+const HOUR_MS = 3_600_000;
 /** Consecutive messages share a key, so that several messages of a key are available at once. */
 const keyOf = (n: number) => Math.floor(n / 5) % KEYS;
 const SIGNING_KEY = Buffer.alloc(32, 250);
@@ -175,16 +176,20 @@ async function measure(): Promise<void> {
   const alarmOf = async (name: string) =>
     (await worker.dispatchFetch(`http://app/main/main/orders${name}`)).json();
   const lastAtMs = performance.now();
-  const hasNoAlarm = async () => (await Promise.all(objects.map(alarmOf))).every((at) => !at);
+  // The topic's object keeps an alarm for the day on which its messages expire.
+  const isQuiet = async () =>
+    (await Promise.all(objects.map(alarmOf))).every(
+      (at) => !at || Number(at) > Date.now() + HOUR_MS,
+    );
   // An object also reports no alarm while its alarm is running, so check twice.
-  const sleeps = async () => (await hasNoAlarm()) && (await sleep(2_000).then(hasNoAlarm));
+  const sleeps = async () => (await isQuiet()) && (await sleep(2_000).then(isQuiet));
   await vi.waitUntil(sleeps, { timeout: 200_000, interval: 1_000 });
   const afterMs = performance.now() - lastAtMs;
   await sleep(1_000);
   const atRest = await commands();
   await sleep(60_000);
   const inAMinute = (await commands()) - atRest;
-  console.log("at rest", { afterMs, inAMinute, hasNoAlarm: await hasNoAlarm() });
+  console.log("at rest", { afterMs, inAMinute, isQuiet: await isQuiet() });
 }
 
 describe("consumers in a Worker that fails in one call of ten", () => {
