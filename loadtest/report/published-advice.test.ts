@@ -17,7 +17,7 @@ import { defaultPasses, summarizeOutages, summarizePasses } from "../statistics/
 import { computeResults } from "../statistics/results.ts";
 
 /** The release that the published run measured. */
-const RELEASE = "0.13.0";
+const RELEASE = "0.18.0";
 
 const run = readRun(join(import.meta.dirname, "../results/example/run.json.gz"));
 const results = computeResults(run);
@@ -80,7 +80,7 @@ describe("the published run supports the advice", () => {
 
   it("of the selection guide", ({ expect }) => {
     const { best } = conclusions.standing("capacity");
-    expect(best.map(({ pattern }) => pattern)).toEqual(["bloom-sstable", "leaderboard"]);
+    expect(best.map(({ pattern }) => pattern)).toEqual(["bloom-sstable", "rate-limiting"]);
     for (const { pattern } of best)
       expect(prose("loadtest/README.md", "Selection guide")).toContain(pattern);
     for (const overload of overloads) {

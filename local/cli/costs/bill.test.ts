@@ -53,7 +53,7 @@ describe("the Upstash plan", () => {
   it("is left out of the total, with a note, if no plan is large enough", ({ expect }) => {
     const text = billText(app(8_640_000, ["session-store"], { peak: 126 }), COUNTS, []);
     expect(text).toMatch(/commands a second +50,400 +50,000 +TOO MUCH/);
-    expect(text).toContain("A MONTH COSTS $93.68 without Upstash, whose plans are too small");
+    expect(text).toContain("A MONTH COSTS $94.71 without Upstash, whose plans are too small");
   });
 });
 
@@ -77,13 +77,13 @@ describe("the monthly bill", () => {
     const charged = bill.accounts[0]?.chosen.lines.filter(({ cents }) => cents > 0);
     expect(charged?.map(({ meter, amount, cents }) => [meter, amount, cents])).toEqual([
       ["workerRequests", 330e6, 320 * 30],
-      ["cpuMs", 924e6, 894 * 2],
+      ["cpuMs", 990e6, 960 * 2],
       ["objectRequests", 330e6, 329 * 15],
       // An excess of 22,400 is billed as a million.
       ["objectGbSeconds", 422_400, 1_250],
       ["rowsWritten", 72.6e6, 2_260],
     ]);
-    expect(plans(bill)).toEqual({ Cloudflare: ["Workers Paid", 203.33] });
+    expect(plans(bill)).toEqual({ Cloudflare: ["Workers Paid", 204.65] });
   });
 
   it("has the commands of cold isolates for a quiet site", ({ expect }) => {

@@ -51,7 +51,7 @@ export interface Setup {
 
 export const ASSUMPTIONS = {
   /** An upper bound: no pattern in `loadtest/results/example` takes more CPU time per request. */
-  cpuMs: 2.8,
+  cpuMs: 3,
   objectMs: 10,
   /**
    * Bandwidth of one Redis request and its reply, or of one message in a batch. Measured at 0.4 to 1.1 KB with tiny
