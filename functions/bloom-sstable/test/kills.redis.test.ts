@@ -104,10 +104,10 @@ class BriefWriter {
       const key = `brief-${this.keys.length}`;
       await call("PUT", `keys/${key}`, "old").catch(() => null);
       const result = await call("PUT", `keys/${key}?ttlMs=${BRIEF_MS}`, PADDING).catch(() => null);
-      if (result?.status === 200) {
-        this.keys.push(key);
-        this.#expiredMs = Date.now() + BRIEF_MS;
-      } else await sleep(20);
+      // Any attempt may have been applied, even by the restarted runtime, and must not expire between two listings.
+      this.#expiredMs = Date.now() + BRIEF_MS;
+      if (result?.status === 200) this.keys.push(key);
+      else await sleep(20);
     }
   }
 
