@@ -216,7 +216,10 @@ async function classifyGroups(
   return {
     running,
     removed: stopped.filter((group) => descriptions.get(group)?.hasConsumed),
-    renamed: stopped.filter((group) => descriptions.get(group)?.lineage?.heirs.length),
+    renamed: stopped.filter((group) => {
+      const lineage = descriptions.get(group)?.lineage;
+      return lineage?.isRetired || lineage?.heirs.length;
+    }),
     unknown: stopped.filter((group) => !descriptions.get(group)?.hasConsumed),
   };
 }

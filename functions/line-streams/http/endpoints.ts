@@ -130,6 +130,10 @@ export const PUT_GROUP = {
     ifAbsent: z.literal("true").optional().meta({
       description: "Only create the group. An existing one is returned unchanged",
     }),
+    restore: z.literal("true").optional().meta({
+      description:
+        "The group comes from a backup. If its handler has been renamed since, it is retired again, and holds no message back",
+    }),
   }),
   body: GroupBody,
   example: { from: "earliest", visibilityMs: 60_000, maxDeliveries: 5 },

@@ -59,6 +59,16 @@ function createApp(limits: { maxLength?: number } = {}) {
     },
     retired: (group: string) =>
       until(async () => (await call("GET", `${name}/groups/${group}`)).body.isReplaced),
+    /** Waits for the end of a retired group's run, and deletes the alarm that earlier sends have left. */
+    async sleeps(group: string) {
+      await until(() =>
+        runInDurableObject(object(group), async (_, { storage }) =>
+          Boolean(storage.kv.get<{ isRetired?: true }>("lineage")?.isRetired),
+        ),
+      );
+      await runInDurableObject(object(group), (_, { storage }) => storage.deleteAlarm());
+      await restart();
+    },
     /** Leaves an object with what 0.17.0 stored, whose last send was `agoMs` ago. */
     downgrade: (group: string, agoMs: number) =>
       runInDurableObject(object(group), async (_, { storage }) => {
@@ -184,6 +194,39 @@ describe("a renamed handler", () => {
     await app.retired("a");
     for (const payload of ["2", "3", "4"]) await app.send(payload);
     expect(app.handled["b"]).toEqual(["1", "2", "3", "4"]);
+  });
+
+  it("retires again if it has done so between the two PUTs of a restore", async ({ expect }) => {
+    const app = createApp({ maxLength: 2 });
+    await app.deploy({ a: {} });
+    await app.send("0");
+    await app.deploy({ b: {} });
+    await app.send("1");
+    await app.retired("a");
+    await app.topic.group("a").destroy();
+    await call("PUT", `${app.name}/groups/a?declared=true&restore=true`, { body: {} });
+    await app.retired("a");
+    await app.sleeps("a");
+    await call("PUT", `${app.name}/groups/a?restore=true`, { body: {} });
+    await app.retired("a");
+    for (const payload of ["2", "3", "4"]) await app.send(payload);
+    expect(app.handled["b"]).toEqual(["1", "2", "3", "4"]);
+  });
+
+  it("retires again after a restore if its successor has been removed", async ({ expect }) => {
+    const app = createApp({ maxLength: 2 });
+    await app.deploy({ a: {}, other: {} });
+    await app.send("0");
+    await app.deploy({ b: {}, other: {} });
+    await app.send("1");
+    await app.retired("a");
+    await app.sleeps("a");
+    await app.deploy({ other: {} });
+    for (const group of ["a", "b"]) await app.topic.group(group).destroy();
+    await call("PUT", `${app.name}/groups/a?restore=true`, { body: {} });
+    await app.retired("a");
+    for (const payload of ["2", "3", "4"]) await app.send(payload);
+    expect(app.handled["other"]).toEqual(["0", "1", "2", "3", "4"]);
   });
 
   it("makes room among the topic's groups", async ({ expect }) => {
