@@ -153,12 +153,22 @@ export async function adoptPushGroups(
     deps.afterReply((later) => groupObjects(() => deps, source, later).wake(renamed));
 }
 
-/** Lets a group that a restore has brought back retire again, if its handler was renamed after the backup. */
-export function wakeRestoredGroup(deps: Deps, of: ConsumedGroup): void {
+/**
+ * Lets a group that a restore has brought back retire again, if its handler was renamed after the backup.
+ *
+ * @param options with `isRestore`, it retires even if its successors have been removed. Otherwise, an external consumer
+ * may be reusing its name.
+ */
+export function wakeRestoredGroup(
+  deps: Deps,
+  of: ConsumedGroup,
+  { isRestore }: { readonly isRestore: boolean },
+): void {
   if (deps.isolate.objects(MONITOR_BINDING) === null) return;
   deps.afterReply(async (stores) => {
-    const { renamed } = await classifyGroups(deps, stores, of, [of.group]);
-    await groupObjects(() => deps, of, stores).wake(renamed);
+    const { renamed, retired } = await classifyGroups(deps, stores, of, [of.group]);
+    const groups = new Set([...renamed, ...(isRestore ? retired : [])]);
+    await groupObjects(() => deps, of, stores).wake([...groups]);
   });
 }
 
@@ -216,10 +226,8 @@ async function classifyGroups(
   return {
     running,
     removed: stopped.filter((group) => descriptions.get(group)?.hasConsumed),
-    renamed: stopped.filter((group) => {
-      const lineage = descriptions.get(group)?.lineage;
-      return lineage?.isRetired || lineage?.heirs.length;
-    }),
+    renamed: stopped.filter((group) => descriptions.get(group)?.lineage?.heirs.length),
+    retired: stopped.filter((group) => descriptions.get(group)?.lineage?.isRetired),
     unknown: stopped.filter((group) => !descriptions.get(group)?.hasConsumed),
   };
 }

@@ -132,7 +132,7 @@ export const PUT_GROUP = {
     }),
     restore: z.literal("true").optional().meta({
       description:
-        "The group comes from a backup. If its handler has been renamed since, it is retired again, and holds no message back",
+        "Marks a lost group as restored from a backup. If its handler has since been renamed, the group is retired, so that it holds no messages back",
     }),
   }),
   body: GroupBody,

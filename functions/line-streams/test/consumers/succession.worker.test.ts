@@ -59,15 +59,15 @@ function createApp(limits: { maxLength?: number } = {}) {
     },
     retired: (group: string) =>
       until(async () => (await call("GET", `${name}/groups/${group}`)).body.isReplaced),
-    /** Waits for the end of a retired group's run, and deletes the alarm that earlier sends have left. */
+    /** Waits until the object knows that it has retired, then stops it and deletes the alarm of earlier sends. */
     async sleeps(group: string) {
       await until(() =>
         runInDurableObject(object(group), async (_, { storage }) =>
           Boolean(storage.kv.get<{ isRetired?: true }>("lineage")?.isRetired),
         ),
       );
-      await runInDurableObject(object(group), (_, { storage }) => storage.deleteAlarm());
       await restart();
+      await runInDurableObject(object(group), (_, { storage }) => storage.deleteAlarm());
     },
     /** Leaves an object with what 0.17.0 stored, whose last send was `agoMs` ago. */
     downgrade: (group: string, agoMs: number) =>
@@ -196,7 +196,7 @@ describe("a renamed handler", () => {
     expect(app.handled["b"]).toEqual(["1", "2", "3", "4"]);
   });
 
-  it("retires again if it has done so between the two PUTs of a restore", async ({ expect }) => {
+  it("retires again if a restore's second PUT puts it back into use", async ({ expect }) => {
     const app = createApp({ maxLength: 2 });
     await app.deploy({ a: {} });
     await app.send("0");
@@ -215,18 +215,19 @@ describe("a renamed handler", () => {
 
   it("retires again after a restore if its successor has been removed", async ({ expect }) => {
     const app = createApp({ maxLength: 2 });
-    await app.deploy({ a: {}, other: {} });
+    await app.deploy({ a: {} });
     await app.send("0");
-    await app.deploy({ b: {}, other: {} });
+    await app.deploy({ b: {} });
     await app.send("1");
     await app.retired("a");
     await app.sleeps("a");
-    await app.deploy({ other: {} });
+    await app.deploy({});
     for (const group of ["a", "b"]) await app.topic.group(group).destroy();
     await call("PUT", `${app.name}/groups/a?restore=true`, { body: {} });
     await app.retired("a");
+    await app.deploy({ c: LATEST });
     for (const payload of ["2", "3", "4"]) await app.send(payload);
-    expect(app.handled["other"]).toEqual(["0", "1", "2", "3", "4"]);
+    expect(app.handled["c"]).toEqual(["2", "3", "4"]);
   });
 
   it("makes room among the topic's groups", async ({ expect }) => {

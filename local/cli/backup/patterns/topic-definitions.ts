@@ -273,7 +273,11 @@ async function putGroup(
     client.request("PUT /line-streams/topics/{topic}/groups/{group}", {
       path: { topic, group },
       body: toBody(settings),
-      query: { ...query, restore: "true", ...(createdAt !== null && { createdAt }) },
+      query: {
+        ...query,
+        ...(stored === null && { restore: "true" }),
+        ...(createdAt !== null && { createdAt }),
+      },
     }),
   );
   if (stored !== null && createdAt !== null && stored.createdAt > createdAt) {
