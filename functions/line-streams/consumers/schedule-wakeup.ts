@@ -153,22 +153,12 @@ export async function adoptPushGroups(
     deps.afterReply((later) => groupObjects(() => deps, source, later).wake(renamed));
 }
 
-/**
- * Lets a group that a restore has brought back retire again, if its handler was renamed after the backup.
- *
- * @param options with `isRestore`, it retires even if its successors have been removed. Otherwise, an external consumer
- * may be reusing its name.
- */
-export function wakeRestoredGroup(
-  deps: Deps,
-  of: ConsumedGroup,
-  { isRestore }: { readonly isRestore: boolean },
-): void {
+/** Lets a group that a restore has brought back retire again, if its handler was renamed after the backup. */
+export function wakeRestoredGroup(deps: Deps, of: ConsumedGroup): void {
   if (deps.isolate.objects(MONITOR_BINDING) === null) return;
   deps.afterReply(async (stores) => {
-    const { renamed, retired } = await classifyGroups(deps, stores, of, [of.group]);
-    const groups = new Set([...renamed, ...(isRestore ? retired : [])]);
-    await groupObjects(() => deps, of, stores).wake([...groups]);
+    const { renamed } = await classifyGroups(deps, stores, of, [of.group]);
+    await groupObjects(() => deps, of, stores).wake(renamed);
   });
 }
 
@@ -227,7 +217,6 @@ async function classifyGroups(
     running,
     removed: stopped.filter((group) => descriptions.get(group)?.hasConsumed),
     renamed: stopped.filter((group) => descriptions.get(group)?.lineage?.heirs.length),
-    retired: stopped.filter((group) => descriptions.get(group)?.lineage?.isRetired),
     unknown: stopped.filter((group) => !descriptions.get(group)?.hasConsumed),
   };
 }

@@ -213,23 +213,6 @@ describe("a renamed handler", () => {
     expect(app.handled["b"]).toEqual(["1", "2", "3", "4"]);
   });
 
-  it("retires again after a restore if its successor has been removed", async ({ expect }) => {
-    const app = createApp({ maxLength: 2 });
-    await app.deploy({ a: {} });
-    await app.send("0");
-    await app.deploy({ b: {} });
-    await app.send("1");
-    await app.retired("a");
-    await app.sleeps("a");
-    await app.deploy({});
-    for (const group of ["a", "b"]) await app.topic.group(group).destroy();
-    await call("PUT", `${app.name}/groups/a?restore=true`, { body: {} });
-    await app.retired("a");
-    await app.deploy({ c: LATEST });
-    for (const payload of ["2", "3", "4"]) await app.send(payload);
-    expect(app.handled["c"]).toEqual(["2", "3", "4"]);
-  });
-
   it("makes room among the topic's groups", async ({ expect }) => {
     const app = createApp();
     await app.deploy({ a: {} });
