@@ -1,5 +1,5 @@
-import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
 import { describe, it } from "vitest";
 import { identify } from "../../stack/supervisor/processes/process-identity.ts";
 import { createTempDir } from "../../testing/temp-dir.ts";
@@ -38,6 +38,17 @@ describe("the command of exec", () => {
     expect(await missing.code).toBe(127);
     expect(missing.output).toEqual(["no-such-program: command not found"]);
     expect(await run(import.meta.filename).code).toBe(126);
+  });
+
+  // Root can search every folder, so only other users get EACCES for the missing program.
+  it("is not found although PATH has a folder that cannot be searched", async ({ expect }) => {
+    const folder = createTempDir();
+    mkdirSync(join(folder, "private"), { mode: 0o600 });
+    writeFileSync(join(folder, "not-executable"), "");
+    const env = { PATH: [join(folder, "private"), folder].join(delimiter) };
+    const command = { args: [], env, stopped: new AbortController().signal, log: () => {} };
+    expect(await runCommand({ ...command, program: "no-such-program" })).toBe(127);
+    expect(await runCommand({ ...command, program: "not-executable" })).toBe(126);
   });
 
   it.for([

@@ -11,7 +11,9 @@
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
+import { existsSync } from "node:fs";
 import { constants } from "node:os";
+import { delimiter, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { certificateEnv } from "../../stack/dependencies/ca-certificates.ts";
 import { exitWithThisProcess } from "../../stack/supervisor/processes/exit-with-parent.ts";
@@ -58,12 +60,13 @@ export async function runCommand(command: Command): Promise<number> {
   const { pid } = child;
   if (pid === undefined) {
     const [{ code }] = (await once(child, "error")) as [NodeJS.ErrnoException];
+    const isMissing = code === "ENOENT" || isMissingFromPath(command);
     log(
-      code === "ENOENT"
+      isMissing
         ? `${program}: command not found`
         : `${program} cannot be run (${code}). Check that it is an executable file.`,
     );
-    return code === "ENOENT" ? EXIT_NOT_FOUND : EXIT_CANNOT_RUN;
+    return isMissing ? EXIT_NOT_FOUND : EXIT_CANNOT_RUN;
   }
   const onResize = () => signal(-pid, "SIGWINCH");
   let descendants: readonly ProcessIdentity[] = [];
@@ -83,6 +86,12 @@ export async function runCommand(command: Command): Promise<number> {
     wereSignaled: stopped.aborted,
   });
   return name === null ? code : exitCodeForSignal(name);
+}
+
+/** If PATH has a folder that the user cannot search, a missing program fails with EACCES instead of ENOENT. */
+function isMissingFromPath({ program, env: { PATH = "" } }: Command): boolean {
+  if (program.includes("/")) return false;
+  return !PATH.split(delimiter).some((folder) => existsSync(join(folder, program)));
 }
 
 /** Returns the exit code of a program that was terminated by this signal. */
