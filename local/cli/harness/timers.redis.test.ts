@@ -181,9 +181,27 @@ it.for([
   },
 );
 
-it("does not blame a timer that another group is still handling", async () => {
-  const { kv, set, keysLeft } = setUp();
-  await set("job", "slow", 0);
-  expect(await drain(kv, "due-jobs", { ...WAIT, group: "audit" })).toEqual([]);
+it("does not blame a timer that another group has yet to handle, or has just handled", async () => {
+  const { kv, key, topic, set, keysLeft, keysSent } = setUp();
+  await topic.group("worker").pause();
+  await set("job", 0, 0);
+  await expect.poll(keysSent, { timeout: WAIT.timeoutMs }).toEqual(["job"]);
+  let sends = 0;
+  const overtaken = createClient({
+    url: worker.url,
+    key,
+    deadlineMs: 60_000,
+    async fetch(to: string, init: RequestInit) {
+      const response = await fetch(to, init);
+      if (to.includes("/timers/send")) sends += 1;
+      // The group finishes after the timer has been listed, and before the topic's stats are read again.
+      if (to.includes("/keys?") && sends === 2) {
+        await topic.group("worker").resume();
+        await drain(kv, "due-jobs", WAIT);
+      }
+      return response;
+    },
+  });
+  expect(await drain(overtaken, "due-jobs", { ...WAIT, group: "audit" })).toEqual([]);
   expect(await keysLeft()).toEqual([]);
 });
