@@ -325,28 +325,26 @@ describe("a command in the console", { tags: "browser" }, () => {
     });
 
     it("undoes the migration that was shown, and not a later one", async () => {
-      const [kv, path] = [client(), { migration: "latest" }];
-      const start = () =>
-        unwrap(kv.request("POST /sharding-replica/shards", { body: { id: "shard-4" } }));
-      const readPhase = async () => (await unwrap(kv.request(`GET ${MIGRATION}`, { path }))).phase;
-      const undo = async () => {
-        await unwrap(kv.request(`POST ${MIGRATION}/rollback`, { path }));
-        await expect.poll(readPhase, { timeout: WAIT_MS }).toBe("rolled_back");
-      };
+      const [kv, shard] = [client(), { id: "shard-4" }];
+      const readLatest = () =>
+        unwrap(kv.request(`GET ${MIGRATION}`, { path: { migration: "latest" } }));
+      const waitUntilDone = () =>
+        expect.poll(readLatest, { timeout: WAIT_MS }).toMatchObject({ phase: "done" });
+      await unwrap(kv.request("POST /sharding-replica/shards", { body: shard }));
+      await waitUntilDone();
+      // A migration of so few keys can be undone for only seconds, so the page gets an outdated view of it.
+      const shown = { ...(await readLatest()), phase: "copying" };
       const page = await show("sharding-replica/data");
-      // The page sees the first migration once. Its later polls get no response.
-      await page.route("**/migrations/latest", () => {});
-      await page.route("**/migrations/latest", (route) => start().then(() => route.continue()), {
-        times: 1,
-      });
+      await page.route("**/migrations/latest", (route) => route.fulfill({ json: shown }));
       await page.locator("summary", { hasText: /^Shards$/ }).press("Enter");
       await button(page, "Undo the migration").waitFor();
-      await undo();
-      await start();
+
+      await unwrap(kv.request("DELETE /sharding-replica/shards/{id}", { path: shard }));
+      const rollback = page.waitForResponse("**/rollback");
       await command(page, "Undo the migration");
-      await page.locator(".notice:not(:empty), dialog .problem").waitFor();
-      expect(await readPhase()).not.toMatch(/^roll/);
-      await undo();
+      expect((await rollback).url()).toContain(`/migrations/${shown.id}/rollback`);
+      await page.locator("dialog .problem").waitFor();
+      await waitUntilDone();
     });
 
     it("fails over with a loss only after the service has rejected that, and names the dead shard", async () => {
